@@ -1,0 +1,130 @@
+//! What servers that run OmniPaxos say to each other.
+
+use std::fmt;
+
+use omnipaxos::ballot_leader_election::Ballot;
+use omnipaxos::messages::ballot_leader_election::HeartbeatMsg;
+use omnipaxos::messages::sequence_paxos::PaxosMsg;
+use omnipaxos::messages::{self, sequence_paxos};
+use rehearsal::prelude::*;
+use rehearsal::sim::simulation::Digest;
+
+use super::Proposal;
+use super::store::ballot;
+
+/// A message of the library.
+#[derive(Clone)]
+pub struct Message(pub messages::Message<Proposal>);
+
+impl Kinds for Message {
+    /// They have the names that they have in the library.
+    const KINDS: &'static [&'static str] = &[
+        "Request",
+        "Response",
+        "Redirect",
+        "HeartbeatRequest",
+        "HeartbeatReply",
+        "PrepareReq",
+        "Prepare",
+        "Promise",
+        "AcceptSync",
+        "AcceptDecide",
+        "Accepted",
+        "NotAccepted",
+        "Decide",
+        "ProposalForward",
+        "Compaction",
+        "AcceptStopSign",
+        "ForwardStopSign",
+    ];
+    fn kind(&self) -> usize {
+        match &self.0 {
+            messages::Message::BLE(message) => match message.msg {
+                HeartbeatMsg::Request(_) => 3,
+                HeartbeatMsg::Reply(_) => 4,
+            },
+            messages::Message::SequencePaxos(message) => match message.msg {
+                PaxosMsg::PrepareReq(_) => 5,
+                PaxosMsg::Prepare(_) => 6,
+                PaxosMsg::Promise(_) => 7,
+                PaxosMsg::AcceptSync(_) => 8,
+                PaxosMsg::AcceptDecide(_) => 9,
+                PaxosMsg::Accepted(_) => 10,
+                PaxosMsg::NotAccepted(_) => 11,
+                PaxosMsg::Decide(_) => 12,
+                PaxosMsg::ProposalForward(_) => 13,
+                PaxosMsg::Compaction(_) => 14,
+                PaxosMsg::AcceptStopSign(_) => 15,
+                PaxosMsg::ForwardStopSign(_) => 16,
+            },
+        }
+    }
+}
+
+/// What observers and digests know of a message.
+struct Gist<'a> {
+    ballot: Ballot,
+    /// How far its sender has accepted or decided, where it says so.
+    index: usize,
+    entries: &'a [Proposal],
+}
+
+impl Message {
+    fn gist(&self) -> Gist<'_> {
+        let gist = |ballot, index, entries| Gist { ballot, index, entries };
+        let message = match &self.0 {
+            messages::Message::BLE(message) => {
+                return match &message.msg {
+                    HeartbeatMsg::Request(request) => {
+                        gist(Ballot::default(), request.round as usize, &[])
+                    }
+                    HeartbeatMsg::Reply(reply) => gist(reply.ballot, reply.round as usize, &[]),
+                };
+            }
+            messages::Message::SequencePaxos(sequence_paxos::PaxosMessage { msg, .. }) => msg,
+        };
+        match message {
+            PaxosMsg::PrepareReq(it) => gist(it.n, 0, &[]),
+            PaxosMsg::Prepare(it) => gist(it.n, it.accepted_idx, &[]),
+            PaxosMsg::Promise(it) => {
+                let suffix = it.log_sync.as_ref().map(|sync| &sync.suffix[..]);
+                gist(it.n, it.accepted_idx, suffix.unwrap_or_default())
+            }
+            PaxosMsg::AcceptSync(it) => gist(it.n, it.decided_idx, &it.log_sync.suffix),
+            PaxosMsg::AcceptDecide(it) => gist(it.n, it.decided_idx, &it.entries),
+            PaxosMsg::Accepted(it) => gist(it.n, it.accepted_idx, &[]),
+            PaxosMsg::NotAccepted(it) => gist(it.n, 0, &[]),
+            PaxosMsg::Decide(it) => gist(it.n, it.decided_idx, &[]),
+            PaxosMsg::ProposalForward(entries) => gist(Ballot::default(), 0, entries),
+            PaxosMsg::Compaction(_) | PaxosMsg::ForwardStopSign(_) => {
+                gist(Ballot::default(), 0, &[])
+            }
+            PaxosMsg::AcceptStopSign(it) => gist(it.n, 0, &[]),
+        }
+    }
+}
+
+impl protocol::Message for Message {
+    /// The library leaves the encoding to its users: 64 bytes for numbers, and what requests take.
+    fn size(&self) -> u32 {
+        64 + self.gist().entries.iter().map(|entry| entry.0.size()).sum::<u32>()
+    }
+    fn digest(&self, digest: &mut Digest) {
+        let Gist { ballot: of, index, entries } = self.gist();
+        digest.word(ballot(of).number());
+        digest.word(index as u64);
+        entries.iter().for_each(|entry| digest.word(entry.0.digest()));
+    }
+}
+
+impl fmt::Debug for Message {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Gist { ballot: of, index, entries } = self.gist();
+        write!(f, "{} {:?} {index}", Self::KINDS[self.kind()], ballot(of))?;
+        match entries.len() {
+            0 => Ok(()),
+            1 => f.write_str(" 1 entry"),
+            more => write!(f, " {more} entries"),
+        }
+    }
+}

@@ -1,0 +1,206 @@
+//! OmniPaxos, in the crate `omnipaxos` 0.2.4 (<https://omnipaxos.com>; Ng, Haridi & Carbone, *Omni-Paxos:
+//! Breaking the Barriers of Partial Connectivity*, EuroSys 2023).
+//!
+//! Its contract, as the documentation of the crate and its traits has it, and how it is kept here:
+//!
+//! - Its storage writes before it returns, and what `write_atomically` is given all or not at all. Here each
+//!   call is a record, and whatever the server says afterwards is held back until the disk has it: nobody
+//!   hears more than of a server that stands still while it writes.
+//! - Links keep the order of messages, as sessions of TCP do. That is the scenario's affair:
+//!   `network.order = "fifo"`.
+//! - `reconnected` is called when a link was down and is up again. Nothing here tells a node so, and it is
+//!   never called: what was lost the library notices by its numbers, or sends again when time passes.
+//!
+//! It draws no numbers, and reads no clock.
+//!
+//! Left out: snapshots and trimming, reconfiguration, batches that wait, flexible quorums, priorities.
+
+mod config;
+mod message;
+mod store;
+
+use std::cell::RefCell;
+use std::fmt;
+use std::rc::Rc;
+
+use omnipaxos::util::LogEntry;
+use omnipaxos::{ClusterConfig, OmniPaxos, ServerConfig};
+use rehearsal::prelude::*;
+use rehearsal::protocols::events::consensus::Event;
+use rehearsal::protocols::invariants::{PAXOS, election_safety, state_machine_safety};
+use rehearsal::protocols::parts::ballot::Ballot;
+
+pub use config::Config;
+pub use message::Message;
+pub use store::{Proposal, Write};
+
+use crate::library::{self, Committed, Library, Request, library_id};
+use crate::outside::{self, Role};
+use store::Store;
+
+type Fx<'a> = library::Fx<'a, Omni>;
+
+/// OmniPaxos, on one server.
+pub struct Omni {
+    node: OmniPaxos<Proposal, Rc<RefCell<Store>>>,
+    /// What the library reads and writes. It does so only while it is called from here.
+    store: Rc<RefCell<Store>>,
+    me: NodeId,
+    /// The slots whose values were given to the server.
+    learned: usize,
+    /// The ballot that it led last.
+    led: Ballot,
+}
+
+impl fmt::Debug for Omni {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} in {:?}", self.standing().rank, self.ballot())
+    }
+}
+
+/// A mistake in an adapter.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Bug {
+    /// The storage says that it has written before it has.
+    SendBeforeWrite,
+}
+
+impl PlantedBug for Bug {
+    const ALL: &'static [Bug] = &[Bug::SendBeforeWrite];
+    fn info(self) -> BugInfo {
+        match self {
+            Bug::SendBeforeWrite => BugInfo {
+                slug: "send-before-write",
+                id: None,
+                sentence: "promises and acceptances leave before they are on disk",
+                source: "a storage that returns without waiting for fsync",
+                property: "learned_was_chosen",
+                hunt: None,
+            },
+        }
+    }
+}
+
+impl Library for Omni {
+    const NAME: &'static str = "omnipaxos";
+    const SUMMARY: &'static str = "OmniPaxos 0.2.4, as published";
+    const INVARIANTS: &'static [Invariant<Event>] = &{
+        let [agreement, validity, learned, integrity, carried, promises, ballots] = PAXOS;
+        let (elections, machines) = (election_safety::INVARIANT, state_machine_safety::INVARIANT);
+        [agreement, validity, learned, integrity, carried, promises, ballots, elections, machines]
+    };
+    type Bug = Bug;
+    type Config = Config;
+    type Message = Message;
+    type Record = Vec<Write>;
+
+    fn boot(disk: &[&Vec<Write>], fx: &mut Fx<'_>) -> Omni {
+        let servers: Vec<u64> = fx.all(Role::Server).map(library_id).collect();
+        let mut store = Store::new(fx.me(), servers.len());
+        for record in disk {
+            store.write((*record).clone());
+        }
+        store.news(); // observers knew of it before
+        fx.note(Event::started(store.promised().number()));
+        for event in store.kept() {
+            fx.note(event);
+        }
+        let store = Rc::new(RefCell::new(store));
+        let cluster =
+            ClusterConfig { configuration_id: 1, nodes: servers, ..ClusterConfig::default() };
+        let server = ServerConfig { pid: library_id(fx.me()), ..fx.config().for_library() };
+        let node = cluster
+            .build_for_server(server, Rc::clone(&store))
+            .unwrap_or_else(|error| panic!("omnipaxos does not start: {error}"));
+        Omni { node, store, me: fx.me(), learned: 0, led: Ballot::ZERO }
+    }
+
+    fn tick(&mut self, _: &mut Fx<'_>) {
+        self.node.tick();
+    }
+
+    fn receive(&mut self, _: NodeId, message: Message, _: &mut Fx<'_>) {
+        self.node.handle_incoming(message.0);
+    }
+
+    fn propose(&mut self, request: Request, _: &mut Fx<'_>) {
+        // It refuses only while it is reconfigured, which it never is here.
+        drop(self.node.append(Proposal(request)));
+    }
+
+    fn settle(&mut self, fx: &mut Fx<'_>) -> Vec<Committed> {
+        self.tell_election(fx);
+        for (record, events) in self.store.borrow_mut().news() {
+            let (proposed, durable): (Vec<Event>, Vec<Event>) =
+                events.into_iter().partition(|event| matches!(event, Event::Proposed { .. }));
+            proposed.into_iter().for_each(|event| fx.note(event));
+            fx.append(record);
+            durable.into_iter().for_each(|event| fx.note_synced(event));
+        }
+        let mut messages = Vec::new();
+        self.node.take_outgoing_messages(&mut messages);
+        for message in messages {
+            let Some(to) = library::node(message.get_receiver()) else { continue };
+            let message = outside::Message::Library(Message(message));
+            mutant!(fx, Bug::SendBeforeWrite, fx.send_synced(to, message), fx.send(to, message));
+        }
+        self.learn(fx)
+    }
+
+    fn leader(&self) -> Option<NodeId> {
+        self.node.get_current_leader().and_then(|(leader, _)| library::node(leader))
+    }
+
+    fn standing(&self) -> Standing {
+        let rank = match self.node.get_current_leader() {
+            Some((leader, accepts)) if library::node(leader) == Some(self.me) => {
+                if accepts {
+                    "leader"
+                } else {
+                    "candidate"
+                }
+            }
+            _ => "follower",
+        };
+        Standing { rank, epoch: self.ballot().number() }
+    }
+
+    fn view(&self, view: &mut View) {
+        view.field("promised", format!("{:?}", self.ballot()));
+        view.field("accepted", self.node.get_accepted_idx());
+        view.field("decided", self.node.get_decided_idx());
+    }
+}
+
+impl Omni {
+    /// The ballot that it promised last.
+    fn ballot(&self) -> Ballot {
+        store::ballot(self.node.get_promise())
+    }
+
+    /// Tells of an election that was won: a majority has promised, and its log is that of the ballot.
+    fn tell_election(&mut self, fx: &mut Fx<'_>) {
+        let ballot = self.ballot();
+        if self.standing().rank == "leader" && self.led != ballot {
+            self.led = ballot;
+            let last_index = self.node.get_accepted_idx() as u64;
+            fx.note(Event::BecameLeader { term: ballot.number(), last_index, last_term: 0 });
+            fx.count("elections", 1);
+        }
+    }
+
+    /// What was decided since the last time.
+    fn learn(&mut self, fx: &mut Fx<'_>) -> Vec<Committed> {
+        let decided = self.node.read_decided_suffix(self.learned).unwrap_or_default();
+        let first = self.learned as u64 + 1;
+        self.learned += decided.len();
+        let learned = (first..).zip(decided).map(|(index, entry)| {
+            let LogEntry::Decided(Proposal(request)) = entry else {
+                panic!("slot {index} is decided and holds {entry:?}")
+            };
+            fx.note(Event::Learned { slot: index, value: request.digest() });
+            Committed { index, term: 0, request: Some(request) }
+        });
+        learned.collect()
+    }
+}

@@ -1,0 +1,221 @@
+//! The storage that OmniPaxos asks for: a log and three numbers in memory, and the writes that are on their
+//! way to the disk. What an acceptor has promised and accepted stands in its writes, and so it is here that
+//! observers are told of it.
+
+use std::cell::RefCell;
+use std::rc::Rc;
+
+use omnipaxos::ballot_leader_election;
+use omnipaxos::storage::{Entry, NoSnapshot, StopSign, Storage, StorageOp, StorageResult};
+use rehearsal::prelude::NodeId;
+use rehearsal::protocols::events::consensus::Event;
+use rehearsal::protocols::parts::ballot::Ballot;
+
+use crate::library::{self, Request};
+
+/// What is decided slot by slot: a client's request.
+#[derive(Clone, Debug)]
+pub struct Proposal(pub Request);
+
+impl Entry for Proposal {
+    type Snapshot = NoSnapshot;
+}
+
+/// One write. Those of one record happen together or not at all.
+#[derive(Clone, Debug)]
+pub enum Write {
+    /// The log goes on like this behind so many entries.
+    Log(usize, Vec<Proposal>),
+    /// Nothing below this ballot from now on.
+    Promised(ballot_leader_election::Ballot),
+    /// The log is that of this ballot.
+    Accepted(ballot_leader_election::Ballot),
+    /// So many entries are decided.
+    Decided(usize),
+}
+
+/// What a server has on its disk, or will have.
+pub(super) struct Store {
+    me: NodeId,
+    log: Vec<Proposal>,
+    promised: Option<ballot_leader_election::Ballot>,
+    accepted: Option<ballot_leader_election::Ballot>,
+    decided: usize,
+    servers: u32,
+    /// What was written since the server last looked, and what observers may know of it.
+    news: Vec<(Vec<Write>, Vec<Event>)>,
+}
+
+/// A ballot in our words.
+pub(super) fn ballot(ballot: ballot_leader_election::Ballot) -> Ballot {
+    let node = library::node(ballot.pid);
+    node.map_or(Ballot::ZERO, |node| Ballot { round: ballot.n.into(), node })
+}
+
+impl Store {
+    /// An empty disk.
+    pub(super) fn new(me: NodeId, servers: usize) -> Store {
+        let servers = u32::try_from(servers).expect("node ids are 32 bits");
+        let (log, news) = (Vec::new(), Vec::new());
+        Store { me, log, promised: None, accepted: None, decided: 0, servers, news }
+    }
+
+    /// What was written since the last time.
+    pub(super) fn news(&mut self) -> Vec<(Vec<Write>, Vec<Event>)> {
+        std::mem::take(&mut self.news)
+    }
+
+    pub(super) fn promised(&self) -> Ballot {
+        self.promised.map_or(Ballot::ZERO, ballot)
+    }
+
+    /// What a server that starts has accepted and does not know to be decided.
+    pub(super) fn kept(&self) -> Vec<Event> {
+        let ballot = self.accepted.map_or(Ballot::ZERO, ballot);
+        let open = self.slots(self.decided);
+        open.map(|(slot, value)| Event::Kept { slot, ballot, value }).collect()
+    }
+
+    /// The slots behind so many entries, each with the digest of its value.
+    fn slots(&self, behind: usize) -> impl Iterator<Item = (u64, u64)> {
+        let values = self.log.iter().skip(behind).map(|Proposal(request)| request.digest());
+        (behind as u64 + 1..).zip(values)
+    }
+
+    /// Writes a record.
+    pub(super) fn write(&mut self, record: Vec<Write>) {
+        // A log that becomes that of a new ballot is accepted anew, as far as it was open.
+        let (open, mut from) = (self.decided, self.log.len());
+        let mut events = Vec::new();
+        for write in &record {
+            match write {
+                Write::Log(behind, entries) => {
+                    from = from.min(*behind);
+                    self.log.truncate(*behind);
+                    self.log.extend(entries.iter().cloned());
+                }
+                Write::Promised(promised) => {
+                    self.promised = Some(*promised);
+                    if promised.pid > 0 {
+                        events.push(Event::Promised { slot: None, ballot: ballot(*promised) });
+                    }
+                }
+                Write::Accepted(accepted) => {
+                    if self.accepted != Some(*accepted) {
+                        from = from.min(open);
+                    }
+                    self.accepted = Some(*accepted);
+                }
+                Write::Decided(decided) => self.decided = *decided,
+            }
+        }
+        let ballot = self.accepted.map_or(Ballot::ZERO, ballot);
+        for (slot, value) in self.slots(from) {
+            if ballot.node == self.me {
+                let quorum = self.servers / 2 + 1;
+                events.push(Event::Proposed { slot, ballot, value, quorum });
+            }
+            events.push(Event::Accepted { slot, ballot, value });
+        }
+        self.news.push((record, events));
+    }
+}
+
+/// The library and the server have the same store before them, one after the other.
+impl Storage<Proposal> for Rc<RefCell<Store>> {
+    fn write_atomically(&mut self, ops: Vec<StorageOp<Proposal>>) -> StorageResult<()> {
+        let mut end = self.borrow().log.len();
+        let mut record = Vec::new();
+        for op in ops {
+            record.push(match op {
+                StorageOp::AppendEntry(entry) => {
+                    end += 1;
+                    Write::Log(end - 1, vec![entry])
+                }
+                StorageOp::AppendEntries(entries) => {
+                    end += entries.len();
+                    Write::Log(end - entries.len(), entries)
+                }
+                StorageOp::AppendOnPrefix(behind, entries) => {
+                    end = behind + entries.len();
+                    Write::Log(behind, entries)
+                }
+                StorageOp::SetPromise(promised) => Write::Promised(promised),
+                StorageOp::SetDecidedIndex(decided) => Write::Decided(decided),
+                StorageOp::SetAcceptedRound(accepted) => Write::Accepted(accepted),
+                StorageOp::SetCompactedIdx(_)
+                | StorageOp::Trim(_)
+                | StorageOp::SetStopsign(_)
+                | StorageOp::SetSnapshot(_) => return Err(LEFT_OUT.into()),
+            });
+        }
+        self.borrow_mut().write(record);
+        Ok(())
+    }
+
+    fn append_entry(&mut self, entry: Proposal) -> StorageResult<()> {
+        self.write_atomically(vec![StorageOp::AppendEntry(entry)])
+    }
+    fn append_entries(&mut self, entries: Vec<Proposal>) -> StorageResult<()> {
+        self.write_atomically(vec![StorageOp::AppendEntries(entries)])
+    }
+    fn append_on_prefix(&mut self, behind: usize, entries: Vec<Proposal>) -> StorageResult<()> {
+        self.write_atomically(vec![StorageOp::AppendOnPrefix(behind, entries)])
+    }
+    fn set_promise(&mut self, promised: ballot_leader_election::Ballot) -> StorageResult<()> {
+        self.write_atomically(vec![StorageOp::SetPromise(promised)])
+    }
+    fn set_decided_idx(&mut self, decided: usize) -> StorageResult<()> {
+        self.write_atomically(vec![StorageOp::SetDecidedIndex(decided)])
+    }
+    fn set_accepted_round(
+        &mut self,
+        accepted: ballot_leader_election::Ballot,
+    ) -> StorageResult<()> {
+        self.write_atomically(vec![StorageOp::SetAcceptedRound(accepted)])
+    }
+
+    fn get_decided_idx(&self) -> StorageResult<usize> {
+        Ok(self.borrow().decided)
+    }
+    fn get_accepted_round(&self) -> StorageResult<Option<ballot_leader_election::Ballot>> {
+        Ok(self.borrow().accepted)
+    }
+    fn get_promise(&self) -> StorageResult<Option<ballot_leader_election::Ballot>> {
+        Ok(self.borrow().promised)
+    }
+    fn get_log_len(&self) -> StorageResult<usize> {
+        Ok(self.borrow().log.len())
+    }
+    fn get_entries(&self, from: usize, to: usize) -> StorageResult<Vec<Proposal>> {
+        Ok(self.borrow().log.get(from..to).unwrap_or_default().to_vec())
+    }
+    fn get_suffix(&self, from: usize) -> StorageResult<Vec<Proposal>> {
+        Ok(self.borrow().log.get(from..).unwrap_or_default().to_vec())
+    }
+
+    // No log is ever compacted, and no cluster stopped.
+    fn set_stopsign(&mut self, _: Option<StopSign>) -> StorageResult<()> {
+        Err(LEFT_OUT.into())
+    }
+    fn get_stopsign(&self) -> StorageResult<Option<StopSign>> {
+        Ok(None)
+    }
+    fn trim(&mut self, _: usize) -> StorageResult<()> {
+        Err(LEFT_OUT.into())
+    }
+    fn set_compacted_idx(&mut self, _: usize) -> StorageResult<()> {
+        Err(LEFT_OUT.into())
+    }
+    fn get_compacted_idx(&self) -> StorageResult<usize> {
+        Ok(0)
+    }
+    fn set_snapshot(&mut self, _: Option<NoSnapshot>) -> StorageResult<()> {
+        Err(LEFT_OUT.into())
+    }
+    fn get_snapshot(&self) -> StorageResult<Option<NoSnapshot>> {
+        Ok(None)
+    }
+}
+
+const LEFT_OUT: &str = "snapshots, trimming and reconfiguration are not asked for here";

@@ -1,0 +1,299 @@
+//! What is the same for every library: servers that hold its log against a key-value store, and clients.
+
+use std::fmt;
+
+use rehearsal::prelude::*;
+use rehearsal::protocols::events::consensus::{Event, NOOP};
+use rehearsal::protocols::parts::clerk::Known;
+use rehearsal::protocols::parts::disk::{self, DAMAGED, STANDING_ASIDE};
+use rehearsal::protocols::parts::kv::{KeyValue, KeyValueService, Operation, Reply};
+use rehearsal::protocols::parts::seeker::{Led, Seeker};
+use rehearsal::protocols::parts::session::{Replica, Session};
+
+use crate::library::{Committed, Fx, Library, Pace, Request};
+
+/// A node of a cluster whose servers run the library `L`.
+#[derive(Debug)]
+pub enum Outside<L: Library> {
+    /// Runs the library.
+    Server(Server<L>),
+    /// Asks the servers on behalf of the applications that call it, as the clients of our own protocols.
+    Client(Seeker<KeyValue>),
+}
+
+/// A server.
+#[derive(Debug)]
+pub struct Server<L: Library> {
+    /// `None` where the disk is damaged: the server can not know what it promised, and stands aside.
+    library: Option<L>,
+    /// What the log is applied to.
+    replica: Replica<KeyValue>,
+}
+
+/// What a node is started as.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Role {
+    /// Runs the library.
+    Server,
+    /// Asks.
+    Client,
+}
+
+impl protocol::Role for Role {
+    const ALL: &'static [(Role, RoleInfo)] = &[
+        (Role::Server, RoleInfo::new("server", "servers", 5)),
+        (Role::Client, RoleInfo::new("client", "clients", 4).called()),
+    ];
+}
+
+/// What a node may set to ring.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Timer {
+    /// The library is told that time passes; runs on servers.
+    Tick,
+    /// The operation in this slot has waited long enough for an answer; runs on clients.
+    Retry(u32),
+}
+
+kinds!(Timer { Tick, Retry });
+
+/// What nodes say to each other.
+#[derive(Clone)]
+pub enum Message<M> {
+    /// A client asks.
+    Request(Request),
+    /// A server answers.
+    Response {
+        /// Whom.
+        session: Session,
+        /// What was asked.
+        serial: u64,
+        /// The answer.
+        reply: Reply,
+    },
+    /// A server that does not lead was asked.
+    Redirect {
+        /// By whom.
+        session: Session,
+        /// What was asked.
+        serial: u64,
+        /// Whom it takes for the leader.
+        leader: Option<NodeId>,
+    },
+    /// What the library says.
+    Library(M),
+}
+
+/// The first kinds of every library's messages: those that are ours.
+pub const CLIENT_KINDS: [&str; 3] = ["Request", "Response", "Redirect"];
+
+impl<M: protocol::Message> Kinds for Message<M> {
+    const KINDS: &'static [&'static str] = M::KINDS;
+    fn kind(&self) -> usize {
+        match self {
+            Message::Request(_) => 0,
+            Message::Response { .. } => 1,
+            Message::Redirect { .. } => 2,
+            Message::Library(message) => message.kind(),
+        }
+    }
+}
+
+impl<M: protocol::Message> protocol::Message for Message<M> {
+    fn size(&self) -> u32 {
+        match self {
+            Message::Request(request) => 16 + request.size(),
+            Message::Response { reply: Reply::Value(value), .. } => {
+                u32::try_from(40 + 8 * value.tokens().len()).unwrap_or(u32::MAX)
+            }
+            Message::Response { .. } | Message::Redirect { .. } => 40,
+            Message::Library(message) => message.size(),
+        }
+    }
+
+    fn digest(&self, digest: &mut rehearsal::sim::simulation::Digest) {
+        match self {
+            Message::Request(request) => digest.word(request.digest()),
+            Message::Response { serial, reply, .. } => {
+                digest.word(*serial);
+                KeyValueService::digest(reply, digest);
+            }
+            Message::Redirect { serial, leader, .. } => {
+                digest.word(*serial);
+                digest.word(leader.map_or(u64::MAX, |leader| leader.0.into()));
+            }
+            Message::Library(message) => message.digest(digest),
+        }
+    }
+}
+
+impl<M: fmt::Debug> fmt::Debug for Message<M> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Message::Request(request) => write!(f, "Request {request:?}"),
+            Message::Response { reply, .. } => write!(f, "Response {reply:?}"),
+            Message::Redirect { leader: Some(leader), .. } => write!(f, "Redirect to {leader:?}"),
+            Message::Redirect { leader: None, .. } => f.write_str("Redirect to nobody"),
+            Message::Library(message) => write!(f, "{message:?}"),
+        }
+    }
+}
+
+impl<L: Library> Led<KeyValue> for Outside<L> {
+    const SERVER: Role = Role::Server;
+    fn request(session: Session, serial: u64, operation: Operation) -> Message<L::Message> {
+        Message::Request(Request { session, serial, operation })
+    }
+    fn retry(slot: u32) -> Timer {
+        Timer::Retry(slot)
+    }
+    fn patience(config: &L::Config) -> (Span, SpanRange) {
+        config.patience()
+    }
+}
+
+impl<L: Library> Protocol for Outside<L> {
+    const NAME: &'static str = L::NAME;
+    const SUMMARY: &'static str = L::SUMMARY;
+    const INVARIANTS: &'static [Invariant<Event>] = L::INVARIANTS;
+    const RANKS: &'static [&'static str] = &["follower", "candidate", "leader", DAMAGED];
+    const METRICS: &'static [&'static str] = &["elections", "redirects", "refusals", "retries"];
+    type Bug = L::Bug;
+    type Config = L::Config;
+    type Role = Role;
+    type Service = KeyValueService;
+    type Message = Message<L::Message>;
+    type Timer = Timer;
+    type Record = L::Record;
+    type Event = Event;
+
+    fn boot(boot: Boot<'_, Outside<L>>, fx: &mut Fx<'_, L>) -> Outside<L> {
+        match boot.role {
+            Role::Server => Outside::Server(Server::boot(boot.disk, fx)),
+            Role::Client => Outside::Client(Seeker::boot(fx)),
+        }
+    }
+
+    fn step(&mut self, input: Input<Outside<L>>, fx: &mut Fx<'_, L>) {
+        match self {
+            Outside::Server(server) => server.step(input, fx),
+            Outside::Client(seeker) => ask(seeker, input, fx),
+        }
+    }
+
+    fn standing(&self) -> Standing {
+        match self {
+            Outside::Server(Server { library: Some(library), .. }) => library.standing(),
+            Outside::Server(_) => STANDING_ASIDE,
+            Outside::Client(_) => Standing::NONE,
+        }
+    }
+
+    fn view(&self, view: &mut View) {
+        match self {
+            Outside::Server(Server { library: Some(library), .. }) => library.view(view),
+            Outside::Server(_) => {}
+            Outside::Client(seeker) => seeker.view(view),
+        }
+    }
+
+    fn missing_quorum(reach: &Reach<'_, Outside<L>>) -> Option<String> {
+        reach.missing_majority_without(Role::Server, DAMAGED)
+    }
+}
+
+/// A client's step.
+fn ask<L: Library>(seeker: &mut Seeker<KeyValue>, input: Input<Outside<L>>, fx: &mut Fx<'_, L>) {
+    match input {
+        Input::Call { id, operation } => seeker.on_call(id, operation, fx),
+        Input::Timer(Timer::Retry(slot)) => seeker.on_retry(slot, fx),
+        Input::Message { from, body: Message::Response { session, serial, reply } } => {
+            seeker.on_response(from, (session, serial), reply, fx);
+        }
+        Input::Message { from, body: Message::Redirect { session, serial, leader } } => {
+            seeker.on_redirect(from, (session, serial), leader, fx);
+        }
+        Input::Refused { to, .. } => seeker.on_refusal(to, fx),
+        Input::Timer(Timer::Tick) | Input::Message { .. } | Input::WriteFailed { .. } => {}
+    }
+}
+
+impl<L: Library> Server<L> {
+    fn boot(disk: &[Survivor<L::Record>], fx: &mut Fx<'_, L>) -> Server<L> {
+        let replica = Replica::default();
+        let Some(records) = disk::restore(disk, fx) else {
+            fx.note(Event::FoundDamage { records: disk::damage(disk) });
+            return Server { library: None, replica };
+        };
+        let mut server = Server { library: Some(L::boot(&records, fx)), replica };
+        server.settle(fx);
+        fx.arm(Timer::Tick, fx.config().tick());
+        server
+    }
+
+    fn step(&mut self, input: Input<Outside<L>>, fx: &mut Fx<'_, L>) {
+        let Some(library) = &mut self.library else { return };
+        match input {
+            Input::Message { from, body: Message::Library(message) } => {
+                library.receive(from, message, fx);
+            }
+            Input::Message { body: Message::Request(request), .. } => self.on_request(request, fx),
+            Input::Timer(Timer::Tick) => {
+                library.tick(fx);
+                fx.arm(Timer::Tick, fx.config().tick());
+            }
+            // What the library remembers is on no disk: it starts again, from what is.
+            Input::WriteFailed { .. } => return fx.exit("the disk refused a write"),
+            Input::Refused { .. }
+            | Input::Message { .. }
+            | Input::Timer(_)
+            | Input::Call { .. } => {}
+        }
+        self.settle(fx);
+    }
+
+    /// A client asks. What was done before is answered from the session, as by our own servers.
+    fn on_request(&mut self, request: Request, fx: &mut Fx<'_, L>) {
+        let Some(library) = &mut self.library else { return };
+        let Request { session, serial, .. } = request;
+        fx.note(Event::Requested { value: request.digest() });
+        match (self.replica.recall(session, serial), library.leader()) {
+            (Known::Done(reply), _) => {
+                fx.send(session.client, Message::Response { session, serial, reply });
+            }
+            (Known::Over, _) => {}
+            (Known::New, Some(leader)) if leader == fx.me() => library.propose(request, fx),
+            (Known::New, leader) => {
+                fx.send(session.client, Message::Redirect { session, serial, leader });
+            }
+        }
+    }
+
+    fn settle(&mut self, fx: &mut Fx<'_, L>) {
+        let Some(library) = &mut self.library else { return };
+        let committed = library.settle(fx);
+        let leads = library.standing().rank == "leader";
+        for entry in committed {
+            self.apply(&entry, leads, fx);
+        }
+    }
+
+    /// Applies an entry, once for each session; the leader answers.
+    fn apply(&mut self, entry: &Committed, leads: bool, fx: &mut Fx<'_, L>) {
+        let Committed { index, term, ref request } = *entry;
+        let Some(request) = request else {
+            let (effect, answers) = (false, false);
+            fx.note(Event::Applied { index, term, command: NOOP, effect, answers });
+            return;
+        };
+        let Request { session, serial, operation } = request;
+        let effect = self.replica.recall(*session, *serial) == Known::New;
+        let reply = self.replica.apply(*session, *serial, operation);
+        let answers = leads && reply.is_some();
+        fx.note(Event::Applied { index, term, command: request.digest(), effect, answers });
+        if let Some(reply) = reply.filter(|_| leads) {
+            let (session, serial) = (*session, *serial);
+            fx.send(session.client, Message::Response { session, serial, reply });
+        }
+    }
+}

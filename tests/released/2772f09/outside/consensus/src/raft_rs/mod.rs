@@ -1,0 +1,290 @@
+//! raft-rs of tikv, in the crate `raft` 0.7.0 (<https://github.com/tikv/raft-rs>).
+//!
+//! Its contract, as the documentation of `raft` and of `RawNode` has it, and how it is kept here:
+//!
+//! - Each `Ready` holds entries and a hard state that must be on disk, all of it or nothing, before the
+//!   messages of `persisted_messages` leave. Here that is one record, and a message held back by the disk.
+//! - A leader may send entries to others while its own disk still writes. `on_persist_ready` tells it when
+//!   that is done: a message of the server to itself that the disk holds back.
+//! - Committed entries are applied in order. A node that starts has applied nothing, and gets them again.
+//! - Messages may be lost, doubled and late.
+//!
+//! Its election timeouts come from a generator of the thread. They are replaced by draws of the node's
+//! own each time that time starts anew for it, so that no other number ever decides.
+//!
+//! Left out: snapshots and compaction, changes of membership, reads that skip the log, priorities.
+
+mod command;
+mod config;
+mod message;
+
+use std::fmt;
+use std::sync::Arc;
+
+use raft::eraftpb::{self, Entry, HardState};
+use raft::storage::MemStorage;
+use raft::{GetEntriesContext, RawNode, Ready, StateRole, Storage as _};
+use rehearsal::prelude::*;
+use rehearsal::protocols::events::consensus::{Base, Event, Logged};
+use rehearsal::protocols::raft::invariants;
+
+pub use config::Config;
+pub use message::Message;
+
+use crate::library::{self, Committed, Library, Request, library_id};
+use crate::outside::{self, Role};
+
+type Fx<'a> = library::Fx<'a, RaftRs>;
+
+/// raft-rs, on one server.
+pub struct RaftRs {
+    node: RawNode<MemStorage>,
+    /// What observers know: what it is, how far it has committed, and its last vote with the term.
+    rank: StateRole,
+    commit: u64,
+    vote: (u64, u64),
+}
+
+impl fmt::Debug for RaftRs {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:?} of term {}", self.node.raft.state, self.node.raft.term)
+    }
+}
+
+/// What one `Ready` wants to be written, at once.
+#[derive(Clone)]
+pub struct Batch {
+    entries: Vec<Entry>,
+    hard_state: Option<HardState>,
+}
+
+impl fmt::Debug for Batch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(HardState { term, vote, commit, .. }) = &self.hard_state {
+            write!(f, "HardState term={term} vote={vote} commit={commit} ")?;
+        }
+        message::list(&self.entries, f)
+    }
+}
+
+/// A mistake in an adapter.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Bug {
+    /// Messages leave before what they promise is on disk.
+    SendBeforePersist,
+}
+
+impl PlantedBug for Bug {
+    const ALL: &'static [Bug] = &[Bug::SendBeforePersist];
+    fn info(self) -> BugInfo {
+        match self {
+            Bug::SendBeforePersist => BugInfo {
+                slug: "send-before-persist",
+                id: None,
+                sentence: "votes and acknowledgements leave before they are on disk",
+                source: "`persisted_messages` taken for `messages`",
+                property: "leader_completeness",
+                hunt: None,
+            },
+        }
+    }
+}
+
+impl Library for RaftRs {
+    const NAME: &'static str = "raft-rs";
+    const SUMMARY: &'static str = "tikv's raft-rs 0.7.0, as published";
+    const INVARIANTS: &'static [Invariant<Event>] = invariants::ALL;
+    type Bug = Bug;
+    type Config = Config;
+    type Message = Message;
+    type Record = Batch;
+
+    fn boot(disk: &[&Batch], fx: &mut Fx<'_>) -> RaftRs {
+        let voters: Vec<u64> = fx.all(Role::Server).map(library_id).collect();
+        let store = MemStorage::new_with_conf_state((voters, Vec::new()));
+        for batch in disk {
+            keep(&store, batch);
+        }
+        let entries: Arc<[Logged]> = match store.last_index() {
+            Ok(last) if last > 0 => {
+                let log = store.entries(1, last + 1, None, GetEntriesContext::empty(false));
+                let log = log.unwrap_or_else(|error| panic!("a log in memory: {error}"));
+                log.iter().map(logged).collect()
+            }
+            _ => Vec::new().into(),
+        };
+        let HardState { term, vote, .. } = *store.rl().hard_state();
+        let config = fx.config().for_library(library_id(fx.me()));
+        let logger = slog::Logger::root(slog::Discard, slog::o!());
+        let node = RawNode::new(&config, store, &logger)
+            .unwrap_or_else(|error| panic!("raft-rs does not start: {error}"));
+        fx.note(Event::Restored { term, base: Base::default(), entries });
+        let mut restored =
+            RaftRs { node, rank: StateRole::Follower, commit: 0, vote: (term, vote) };
+        restored.draw_timeout(fx);
+        restored
+    }
+
+    fn tick(&mut self, _: &mut Fx<'_>) {
+        self.node.tick();
+    }
+
+    fn receive(&mut self, _: NodeId, message: Message, _: &mut Fx<'_>) {
+        match message {
+            Message::Persisted { ready } => self.node.on_persist_ready(ready),
+            // What it refuses, it refuses for good reasons: it asks for no reaction.
+            Message::Raft(message) => drop(self.node.step(message)),
+        }
+    }
+
+    fn propose(&mut self, request: Request, _: &mut Fx<'_>) {
+        // Dropped proposals are asked for again by their clients.
+        drop(self.node.propose(Vec::new(), command::encode(&request)));
+    }
+
+    fn settle(&mut self, fx: &mut Fx<'_>) -> Vec<Committed> {
+        let mut committed = Vec::new();
+        while self.node.has_ready() {
+            let ready = self.node.ready();
+            self.carry_out(ready, &mut committed, fx);
+        }
+        self.draw_timeout(fx);
+        committed
+    }
+
+    fn leader(&self) -> Option<NodeId> {
+        library::node(self.node.raft.leader_id)
+    }
+
+    fn standing(&self) -> Standing {
+        let rank = match self.node.raft.state {
+            StateRole::Follower => "follower",
+            StateRole::Candidate | StateRole::PreCandidate => "candidate",
+            StateRole::Leader => "leader",
+        };
+        Standing { rank, epoch: self.node.raft.term }
+    }
+
+    fn view(&self, view: &mut View) {
+        let raft = &self.node.raft;
+        view.field("term", raft.term);
+        view.field("vote", raft.vote);
+        view.field("commit", raft.raft_log.committed);
+        view.field("last", raft.raft_log.last_index());
+    }
+}
+
+/// An entry as observers know it.
+fn logged(entry: &Entry) -> Logged {
+    Logged { term: entry.term, command: command::digest(entry) }
+}
+
+/// What a server has on its disk, as the library reads it.
+fn keep(store: &MemStorage, batch: &Batch) {
+    let mut store = store.wl();
+    store.append(&batch.entries).unwrap_or_else(|error| panic!("a log in memory: {error}"));
+    if let Some(hard_state) = &batch.hard_state {
+        store.set_hardstate(hard_state.clone());
+    }
+}
+
+impl RaftRs {
+    /// Its time starts anew whenever it hears a leader, votes, or stands for election: then it gets
+    /// another timeout, whatever it drew itself.
+    fn draw_timeout(&mut self, fx: &mut Fx<'_>) {
+        let raft = &mut self.node.raft;
+        if raft.election_elapsed == 0 && raft.state != StateRole::Leader {
+            let (shortest, longest) = fx.config().election_ticks();
+            let drawn = shortest + fx.pick(longest - shortest);
+            raft.set_randomized_election_timeout(ticks(drawn));
+        }
+    }
+
+    /// Does what one `Ready` asks for, in its order.
+    fn carry_out(&mut self, mut ready: Ready, committed: &mut Vec<Committed>, fx: &mut Fx<'_>) {
+        self.tell_rank(fx);
+        for message in ready.take_messages() {
+            send(message, false, fx);
+        }
+        let batch = Batch { entries: ready.take_entries(), hard_state: ready.hs().cloned() };
+        if !batch.entries.is_empty() || batch.hard_state.is_some() {
+            self.write(batch, fx);
+        }
+        for message in ready.take_persisted_messages() {
+            send(message, mutant!(fx, Bug::SendBeforePersist, true, false), fx);
+        }
+        let persisted = Message::Persisted { ready: ready.number() };
+        fx.send_synced(fx.me(), outside::Message::Library(persisted));
+        self.tell_commit(fx);
+        committed.extend(ready.take_committed_entries().iter().map(|entry| Committed {
+            index: entry.index,
+            term: entry.term,
+            request: command::decode(entry),
+        }));
+        self.node.advance_append_async(ready);
+        self.node.advance_apply();
+    }
+
+    fn write(&mut self, batch: Batch, fx: &mut Fx<'_>) {
+        let term = self.node.raft.term;
+        let last = self.node.store().last_index().unwrap_or(0);
+        if let Some(first) = batch.entries.first().filter(|first| first.index <= last) {
+            fx.note(Event::Truncated { from: first.index });
+        }
+        for entry in &batch.entries {
+            let command = command::digest(entry);
+            fx.note(Event::Appended { index: entry.index, term: entry.term, command });
+        }
+        keep(self.node.store(), &batch);
+        let (stored, hard_state) =
+            (batch.entries.last().map(|last| last.index), batch.hard_state.clone());
+        fx.append(batch);
+        if let Some(index) = stored {
+            fx.note_synced(Event::Stored { index, term });
+        }
+        if let Some(HardState { term, vote, .. }) = hard_state
+            && let Some(candidate) = library::node(vote)
+            && self.vote != (term, vote)
+        {
+            self.vote = (term, vote);
+            fx.note_synced(Event::VoteGranted { term, candidate });
+        }
+    }
+
+    /// Tells of an election that was won, or of a leader that is none any more.
+    fn tell_rank(&mut self, fx: &mut Fx<'_>) {
+        let raft = &self.node.raft;
+        let (before, now) = (self.rank, raft.state);
+        self.rank = now;
+        if now == StateRole::Leader && before != now {
+            // The log ends with the empty entry that it began its term with.
+            let last_index = raft.raft_log.last_index() - 1;
+            let last_term = raft.raft_log.term(last_index).unwrap_or(0);
+            fx.note(Event::BecameLeader { term: raft.term, last_index, last_term });
+            fx.count("elections", 1);
+        } else if before == StateRole::Leader && before != now {
+            fx.note(Event::SteppedDown { term: raft.term });
+        }
+    }
+
+    fn tell_commit(&mut self, fx: &mut Fx<'_>) {
+        let raft = &self.node.raft;
+        let (index, term) = (raft.raft_log.committed, raft.term);
+        if index > self.commit {
+            self.commit = index;
+            fx.note(Event::Committed { index, term, leader: raft.state == StateRole::Leader });
+        }
+    }
+}
+
+/// Sends a message; one that promises something when that is on disk.
+fn send(message: eraftpb::Message, promises: bool, fx: &mut Fx<'_>) {
+    let Some(to) = library::node(message.to) else { return };
+    let message = outside::Message::Library(Message::Raft(message));
+    if promises { fx.send_synced(to, message) } else { fx.send(to, message) }
+}
+
+/// A number of ticks, as the library counts them.
+fn ticks(number: u64) -> usize {
+    usize::try_from(number).unwrap_or(usize::MAX)
+}

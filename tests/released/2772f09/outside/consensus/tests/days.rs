@@ -1,0 +1,101 @@
+//! The libraries on our days: what they survive, what was found, and that mistakes of an adapter are seen.
+
+// `Cargo.toml` says why raft-rs is missing there.
+#![cfg(not(all(target_os = "macos", target_arch = "aarch64")))]
+
+use rehearsal::prelude::*;
+use rehearsal_consensus::OWN;
+
+#[test]
+fn quiet() {
+    rehearsal::check_file("scenarios/quiet.toml", 0..1, OWN);
+}
+
+#[test]
+fn crashes() {
+    rehearsal::check_file("scenarios/crashes.toml", 0..2, OWN);
+}
+
+#[test]
+fn lost_writes() {
+    rehearsal::check_file("scenarios/lost-writes.toml", 0..2, OWN);
+}
+
+#[test]
+fn loss() {
+    rehearsal::check_file("scenarios/loss.toml", 0..2, OWN);
+}
+
+#[test]
+fn partitions() {
+    rehearsal::check_file("scenarios/partitions.toml", 0..2, OWN);
+}
+
+#[test]
+fn reordering() {
+    rehearsal::check_file("scenarios/reordering.toml", 0..2, OWN);
+}
+
+/// It asks for links that keep their order. Nothing is answered wrongly without them, and soon nothing
+/// at all.
+#[test]
+fn omnipaxos_stops_where_messages_overtake_each_other() {
+    let text = include_str!("../scenarios/reordering.toml").replace("raft-rs", "omnipaxos");
+    for seed in [0, 1, 3] {
+        let said = rehearsal::try_check(&text, [seed], OWN).expect_err("it stops");
+        assert!(said.contains("violated: progress"), "{said}");
+    }
+}
+
+/// An `AcceptSync` begins below what its receiver knows to be decided: an assertion of the library, which
+/// builds without debug assertions do not have.
+#[test]
+#[cfg(debug_assertions)]
+fn omnipaxos_asserts_that_nobody_synchronises_what_is_decided() {
+    let overtaking = ["protocol=omnipaxos".to_owned()];
+    let reordering = Request { set: &overtaking, ..Request::of("scenarios/reordering.toml") };
+    let swarm = Request { point: Some(2), ..Request::of("scenarios/swarm.toml") };
+    for (request, seed) in [(reordering, 2), (swarm, 1)] {
+        let loaded = load(&request, OWN).expect("a scenario");
+        let day = loaded.plan_for(seed).expect("a day");
+        let head = (loaded.entry.run)(&day, seed, &Watch::QUIET).head;
+        let found = head.violations.first().map(|violation| violation.message.as_str());
+        let expected = "would overwrite decided entries";
+        assert!(found.is_some_and(|message| message.contains(expected)), "{found:?}");
+    }
+}
+
+/// One library's day out of a file for both.
+fn day(text: &str, protocol: &str, bug: &str) -> String {
+    let (head, rest) = text.split_once("[matrix]\n").expect("a day of both");
+    let (_, rest) = rest.split_once('\n').expect("the line with both");
+    format!("protocol = \"{protocol}\"\n{bug}\n{head}{rest}")
+}
+
+#[test]
+fn an_adapter_that_sends_before_it_writes_is_caught() {
+    let text = include_str!("../scenarios/lost-writes.toml");
+    for (protocol, bug, property) in [
+        ("raft-rs", "send-before-persist", "leader_completeness"),
+        ("omnipaxos", "send-before-write", "learned_was_chosen"),
+    ] {
+        let planted = day(text, protocol, &format!("bug = \"{bug}\""));
+        let said = rehearsal::try_check(&planted, 0..20, OWN).expect_err(protocol);
+        assert!(said.contains(&format!("violated: {property}")), "{said}");
+    }
+}
+
+/// The libraries draw nothing and read no clock that reaches a run.
+#[test]
+fn equal_seeds_give_equal_runs() {
+    let text = include_str!("../scenarios/lost-writes.toml");
+    for protocol in ["raft-rs", "omnipaxos"] {
+        let day = day(text, protocol, "");
+        let loaded = load_text(day.as_bytes(), &Request::of("twice"), OWN).expect("a scenario");
+        let run = |seed| (loaded.entry.run)(&loaded.plan, seed, &Watch::QUIET).head;
+        let (first, second, other) = (run(3), run(3), run(4));
+        assert_eq!(first.digest, second.digest, "{protocol}");
+        assert_eq!(first.events, second.events, "{protocol}");
+        assert_ne!(first.digest, other.digest, "{protocol}");
+    }
+}
