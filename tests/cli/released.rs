@@ -1,0 +1,160 @@
+//! Files written by a released version still open, and its flags are still accepted.
+
+use std::fs;
+use std::path::PathBuf;
+
+use flate2::read::GzDecoder;
+use rehearsal::sim::record::Record;
+use serde_json::{Value, json};
+
+use crate::support::{Place, repository};
+
+const LEADER_CRASH: &str = "results/raft-leader-crash/1-30d76296";
+const FIGURE_8: &str = "results/raft-figure-8/1-8a988099";
+const RUNS: [&str; 3] = [LEADER_CRASH, FIGURE_8, "results/streams-word-count-crash/1-0bd5e07b"];
+const SWEEP: &str = "results/raft-rolling-restarts/sweep-5c2a1dbf/sweep.json";
+
+fn fixture(name: &str) -> PathBuf {
+    repository().join("tests/released/2772f09").join(name)
+}
+
+/// Returns a working directory with a copy of each fixture.
+fn place_with(names: &[&str]) -> Place {
+    let place = Place::new();
+    for name in names {
+        place.write(name, fs::read(fixture(name)).unwrap());
+    }
+    place
+}
+
+fn truncate(place: &Place, name: &str) {
+    let bytes = fs::read(place.path(name)).unwrap();
+    place.write(name, &bytes[..bytes.len() / 2]);
+}
+
+fn stored_record(run: &str) -> Value {
+    let bytes = fs::read(fixture(run).join("record.json.gz")).unwrap();
+    serde_json::from_reader(GzDecoder::new(&bytes[..])).unwrap()
+}
+
+/// Returns whether `new` has every value of `old`. Objects may have gained keys.
+fn preserves(new: &Value, old: &Value) -> bool {
+    match (new, old) {
+        (Value::Object(new), Value::Object(old)) => {
+            old.iter().all(|(key, old)| new.get(key).is_some_and(|new| preserves(new, old)))
+        }
+        (Value::Array(new), Value::Array(old)) => {
+            new.len() == old.len() && new.iter().zip(old).all(|(new, old)| preserves(new, old))
+        }
+        _ => new == old,
+    }
+}
+
+#[test]
+fn records_deserialize_without_loss() {
+    for run in RUNS {
+        let stored = stored_record(run)["record"].take();
+        let mut record: Record = serde_json::from_value(stored.clone()).unwrap();
+        assert!(preserves(&json!(record), &stored), "{run}");
+        record.head.metrics.pop_last();
+        assert!(!preserves(&json!(record), &stored), "{run} without one metric");
+    }
+}
+
+#[test]
+fn records_render_with_their_results_plots_and_replay() {
+    for run in RUNS {
+        let file = format!("{run}/record.json.gz");
+        let place = place_with(&[&file]);
+        let report = || place.run(&["report", run, "--out", "-"]);
+        // Reports group digits with no-break spaces.
+        let page = report().exits(0).out.replace('\u{a0}', "");
+        let stored = stored_record(run);
+        let head = &stored["record"]["head"];
+        let mut texts =
+            vec![&head["title"], &head["digest"], &stored["reproduce"]["run"], &stored["replay"]];
+        for (list, key) in [("violations", "message"), ("expectations", "measured")] {
+            texts.extend(head[list].as_array().unwrap().iter().map(|item| &item[key]));
+        }
+        for text in texts.iter().map(|text| text.as_str().unwrap()).chain(["<svg"]) {
+            assert!(page.contains(text), "the report of {run} lacks {text:.80}");
+        }
+
+        truncate(&place, &file);
+        assert!(report().exits(2).err.contains("record.json.gz"));
+    }
+}
+
+#[test]
+fn summaries_appear_in_the_index() {
+    let [passed, failed, streams] = RUNS.map(|run| format!("{run}/run.json"));
+    let place = place_with(&[&passed, &failed, &streams, SWEEP]);
+    let output = place.run(&["report", "results"]).exits(0);
+    assert!(output.out.contains("3 runs, 1 sweep") && output.err.is_empty(), "{output:?}");
+    assert!(place.read("results/index.html").contains("leader_completeness"));
+
+    truncate(&place, &failed);
+    let output = place.run(&["report", "results"]);
+    assert!(output.out.contains("2 runs") && output.err.contains("1-8a988099"), "{output:?}");
+}
+
+#[test]
+fn histories_are_checked_to_the_end() {
+    for (extension, value) in [("edn", ":value "), ("json", "\"value\":"), ("jsonl", "\"value\":")]
+    {
+        let file = format!("{LEADER_CRASH}/history.{extension}");
+        let place = place_with(&[&file]);
+        let check = || place.run(&["check", &file, "--model", "kv", "--json"]);
+        assert_eq!(check().exits(0).json()["operations"], 390, "{file}");
+
+        // Make the last successful read return a value that was never written.
+        let text = place.read(&file);
+        let read = text.lines().rfind(|line| line.contains("ok") && line.contains("read")).unwrap();
+        place.write(&file, text.replace(read, &read.replace(value, &format!("{value}9999"))));
+        assert_eq!(check().exits(1).json()["verdict"], "fail", "{file}");
+    }
+}
+
+#[test]
+fn a_counterexample_reproduces_its_violation() {
+    let file = "results/raft-swarm/2-449be2bd/minimal.toml";
+    let place = place_with(&[file]);
+    let run = || place.run(&["run", file, "--no-trace", "--json"]);
+    let result = run().exits(1).json();
+    assert_eq!(result["violations"][0]["property"], "one_vote");
+    assert_eq!(result["violations"][0]["at_ns"].as_u64().unwrap() / 1000, 299_604);
+
+    place.write(file, place.read(file).replace("bug = [\"vote-not-persisted\"]", ""));
+    assert_eq!(run().json()["violations"], json!([]));
+}
+
+#[test]
+fn a_sweep_serves_as_a_baseline() {
+    let place = Place::new();
+    place.write("old.json", fs::read(fixture(SWEEP)).unwrap());
+    let args =
+        ["sweep", "raft/rolling-restarts", "--seeds", "0..6", "--against", "old.json", "--json"];
+    let result = place.run(&args).exits(0).json();
+    assert_eq!(result["against"]["compared"], 6);
+    assert_eq!(result["against"]["behave_differently"], 0);
+
+    truncate(&place, "old.json");
+    assert!(place.run(&args).exits(2).err.contains("old.json"));
+}
+
+#[test]
+fn flags_are_accepted() {
+    let place = Place::new();
+    let accepts = |subcommand: &str, flag: &str| {
+        let error = place.run(&[subcommand, flag, "--help"]).err;
+        !error.contains("unexpected argument") && !error.contains("unrecognized")
+    };
+    for line in fs::read_to_string(fixture("flags.txt")).unwrap().lines() {
+        let (subcommand, flags) = line.split_once(' ').unwrap();
+        for flag in flags.split_whitespace() {
+            assert!(accepts(subcommand, flag), "{subcommand} {flag}");
+        }
+        assert!(!accepts(subcommand, "--no-such-flag"), "{subcommand}");
+    }
+    assert!(!accepts("no-such-subcommand", "--json"));
+}
