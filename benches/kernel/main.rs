@@ -8,7 +8,6 @@
 mod baseline;
 mod callgrind;
 mod cast;
-mod clock;
 mod invariants;
 mod laws;
 mod measure;
@@ -18,9 +17,9 @@ mod workloads;
 use clap::Parser;
 use serde::Serialize;
 
-use clock::say;
 use measure::{Effort, cost};
 use memory::Pending;
+use rehearsal_test_support::bench::say;
 use workloads::{Contest, Workload};
 
 /// Measures what the engine costs per event, against a bare loop.

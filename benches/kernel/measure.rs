@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use crate::clock::thread_time;
 use crate::workloads::{Contest, Side};
+use rehearsal_test_support::bench::thread_time;
 
 /// How long to measure.
 #[derive(Clone, Copy, Debug)]

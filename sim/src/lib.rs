@@ -5,11 +5,9 @@
 
 pub mod bug;
 pub mod catalog;
-pub mod check;
 pub mod divergence;
 pub mod effects;
 pub mod embed;
-pub mod history;
 pub mod invariant;
 pub mod law;
 pub mod metrics;
@@ -19,9 +17,11 @@ pub mod protocol;
 pub mod random;
 pub mod record;
 pub mod script;
-pub mod service;
 pub mod skew;
-pub mod time;
 pub mod view;
 
 pub mod simulation;
+
+#[doc(inline)]
+pub use rehearsal_check as check;
+pub use rehearsal_core::{history, service, time};

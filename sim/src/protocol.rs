@@ -7,6 +7,7 @@
 use std::fmt::{self, Debug};
 use std::hash::Hash;
 
+use rehearsal_core::digest::Digest;
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -17,7 +18,6 @@ use crate::history::CallId;
 use crate::invariant::Invariant;
 use crate::random::Stream;
 use crate::service::Service;
-use crate::simulation::Digest;
 use crate::time::Span;
 use crate::view::View;
 

@@ -5,7 +5,4 @@
 mod cases;
 mod mistakes;
 mod reference;
-#[path = "../../../sim/tests/engine/statistics.rs"]
-#[allow(dead_code)] // the chi-square is for the tests of the engine
-mod statistics;
 mod theory;

@@ -6,7 +6,7 @@ use rehearsal_sim::law::{Law, Part, Sampler};
 use rehearsal_sim::random::{Chance, Purpose, Seed, Stream};
 use rehearsal_sim::time::{LocalTime, Span};
 
-use crate::statistics::{REPLICATIONS, within};
+use rehearsal_test_support::statistics::{REPLICATIONS, within};
 
 /// The unit of time, in nanoseconds.
 pub(crate) const UNIT: u64 = 1_000_000;

@@ -3,6 +3,7 @@
 //! A plan is plain data without the protocol's types; only [`Plan::config`] holds the protocol's
 //! own parameters, behind `Any`. Many seeds share one plan.
 
+pub(crate) mod cache;
 mod clock;
 mod disk;
 mod expectation;
@@ -29,8 +30,8 @@ pub use processor::Processor;
 pub use weather::{Change, Ends, Scope, Weather};
 pub use workload::{HotKeys, Load, SizeLaw, Workload};
 
+use self::cache::Laws;
 use crate::protocol::NodeId;
-use crate::simulation::Laws;
 use crate::time::{SimTime, Span};
 
 /// Everything that is fixed before a run begins, except the seed.

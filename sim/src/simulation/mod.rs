@@ -10,7 +10,6 @@ mod calls;
 mod causes;
 mod clock;
 mod courses;
-mod digest;
 mod disk;
 mod disks;
 mod engine;
@@ -44,13 +43,11 @@ mod versions;
 mod workload;
 mod world;
 
-use std::fmt;
 use std::sync::Arc;
-#[allow(clippy::disallowed_types, reason = "what it holds follows from the plan alone")]
-use std::sync::OnceLock;
 
-pub use digest::Digest;
+pub use crate::plan::cache::Laws;
 pub use queue::{EventQueue, Handle, HeapQueue, Wheel};
+pub use rehearsal_core::digest::Digest;
 pub(crate) use run::run;
 pub(crate) use twins::twins;
 
@@ -68,21 +65,9 @@ use crate::effects::Recorded;
 use crate::invariant::{Cluster, Invariant, Monitor};
 use crate::law::Sampler;
 use crate::plan::{self, Plan, PlannedFault, PlannedNode};
-use crate::protocol::{Kinds, NodeId, Protocol, Role as _, RoleInfo};
+use crate::protocol::{Kinds, NodeId, Protocol, RoleInfo};
 use crate::record::NodeInfo;
 use crate::time::{SimTime, Span};
-
-/// The laws of a plan as tables, compiled at the first run and shared by all seeds. A plan that was
-/// changed since is noticed, and its laws are compiled anew.
-#[derive(Clone, Default)]
-#[allow(clippy::disallowed_types, reason = "what it holds follows from the plan alone")]
-pub struct Laws(Arc<OnceLock<Arc<Compiled>>>);
-
-impl fmt::Debug for Laws {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Laws(..)")
-    }
-}
 
 /// What is made of a plan once, and shared by all its seeds.
 #[derive(Debug)]
@@ -145,15 +130,13 @@ impl Source {
     }
 }
 
-impl Laws {
-    pub(crate) fn of<P: Protocol>(plan: &Plan) -> Arc<Compiled> {
-        let role = |role: usize| P::Role::ALL[role].1;
-        let known = plan.laws.0.get_or_init(|| Arc::new(Compiled::new(plan, role)));
-        if known.of.is_of(plan) { known.clone() } else { Arc::new(Compiled::new(plan, role)) }
-    }
-}
-
 impl Compiled {
+    /// The plan's cached tables, or new ones if the plan has changed since they were cached.
+    fn of(plan: &Plan, role: fn(usize) -> RoleInfo) -> Arc<Compiled> {
+        let cached = plan.laws.get_or_init(|| Compiled::new(plan, role));
+        if cached.of.is_of(plan) { cached } else { Arc::new(Compiled::new(plan, role)) }
+    }
+
     /// How long a node's disk takes to sync.
     fn sync_of(&self, id: NodeId) -> &Sampler {
         self.own_syncs.get(id.index()).and_then(Option::as_ref).unwrap_or(&self.sync)

@@ -8,7 +8,7 @@ use super::queue::{EventQueue, Handle};
 use super::timers::Armed;
 use super::versions::Versions;
 use super::world::Tag;
-use super::{Event, Flight, Laws, Node, Occasion, SelfMessage, Simulation, bit};
+use super::{Compiled, Event, Flight, Node, Occasion, SelfMessage, Simulation, bit};
 use super::{Traced, Watcher};
 use crate::effects::{Effect, Effects, Recorded};
 use crate::invariant::{Cluster, Note};
@@ -29,7 +29,7 @@ impl<'a, P: Protocol> Simulation<'a, P> {
     /// Sets the stage: nodes exist, nothing has booted.
     pub(crate) fn new(plan: &'a Plan, seed: u64, trace_rows: usize) -> Simulation<'a, P> {
         let seed = Seed(seed);
-        let laws = Laws::of::<P>(plan);
+        let laws = Compiled::of(plan, |role| P::Role::ALL[role].1);
         let mut world = World::new(plan, seed, laws.clone(), words::<P>(), trace_rows);
         let traced = world.tracer.is_some().then(|| Box::new(Traced::new(plan.nodes.len())));
         let roles: Vec<P::Role> = plan.nodes.iter().map(|node| P::Role::ALL[node.role].0).collect();

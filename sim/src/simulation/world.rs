@@ -5,10 +5,10 @@ use std::borrow::Cow;
 use std::fmt::Write as _;
 use std::sync::Arc;
 
+use super::Digest;
 use super::by_node::ByNode;
 use super::causes::Causes;
 use super::courses::Courses;
-use super::digest::Digest;
 use super::ledger::Ledger;
 use super::network::{Address, Network};
 use super::parcels::Parcels;

@@ -16,7 +16,6 @@ mod plans;
 mod puppet;
 mod random_runs;
 mod stage;
-mod statistics;
 mod strikes;
 mod theory;
 mod timers;

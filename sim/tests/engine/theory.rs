@@ -8,7 +8,7 @@ use rehearsal_sim::time::Span;
 
 use crate::beacon::{BEACON, Config, beacon};
 use crate::plans::MS;
-use crate::statistics::{REPLICATIONS, chi_square_tail, within};
+use rehearsal_test_support::statistics::{REPLICATIONS, chi_square_tail, within};
 
 /// What is measured of a beacon, for every seed.
 fn replicate(

@@ -1,0 +1,122 @@
+//! The semantics of [`Act`]: the kind of object that each belongs to, and a reference implementation.
+
+use std::collections::BTreeSet;
+
+pub use rehearsal_core::act::{Act, Order};
+
+/// The kind of object that an act belongs to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    Container(Order),
+    Set,
+    Counter,
+    Lock,
+}
+
+impl Kind {
+    /// Classifies an act.
+    pub(super) fn of(act: &Act) -> Kind {
+        match act {
+            Act::Put { order, .. } | Act::Take { order, .. } => Kind::Container(*order),
+            Act::Add { .. }
+            | Act::Ensure { .. }
+            | Act::Remove { .. }
+            | Act::Contains { .. }
+            | Act::Elements { .. } => Kind::Set,
+            Act::Count { .. } | Act::CountAndGet { .. } | Act::Total { .. } => Kind::Counter,
+            Act::Acquire { .. } | Act::Release { .. } => Kind::Lock,
+        }
+    }
+}
+
+/// The same act with an unknown reply.
+pub(super) fn without_reply(act: &Act) -> Act {
+    let mut act = act.clone();
+    match &mut act {
+        Act::Put { .. } | Act::Ensure { .. } | Act::Count { .. } => {}
+        Act::Take { taken, .. } => *taken = None,
+        Act::Add { was_missing: answer, .. }
+        | Act::Remove { was_there: answer, .. }
+        | Act::Contains { is_there: answer, .. }
+        | Act::Acquire { is_granted: answer, .. }
+        | Act::Release { is_granted: answer, .. } => *answer = None,
+        Act::Elements { elements } => *elements = None,
+        Act::CountAndGet { total, .. } | Act::Total { total } => *total = None,
+    }
+    act
+}
+
+/// One object of each kind: the meaning of the acts, for comparing a model with them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Mirror {
+    values: Vec<u64>,
+    elements: BTreeSet<u64>,
+    total: i64,
+    holder: Option<u64>,
+}
+
+/// Whether a reply may be `found`.
+fn fits<T: PartialEq>(reply: Option<&T>, found: &T) -> bool {
+    reply.is_none_or(|reply| reply == found)
+}
+
+impl Mirror {
+    /// Does what the act says; whether its reply is right.
+    pub(super) fn accept(&mut self, act: &Act) -> bool {
+        match act {
+            Act::Put { value, .. } => {
+                self.values.push(*value);
+                true
+            }
+            Act::Take { order, taken } => fits(taken.as_ref(), &self.take(*order)),
+            Act::Add { element, was_missing } => {
+                fits(was_missing.as_ref(), &self.elements.insert(*element))
+            }
+            Act::Ensure { element } => {
+                self.elements.insert(*element);
+                true
+            }
+            Act::Remove { element, was_there } => {
+                fits(was_there.as_ref(), &self.elements.remove(element))
+            }
+            Act::Contains { element, is_there } => {
+                fits(is_there.as_ref(), &self.elements.contains(element))
+            }
+            Act::Elements { elements } => {
+                elements.as_ref().is_none_or(|elements| elements.iter().eq(self.elements.iter()))
+            }
+            Act::Count { amount } => {
+                self.total = self.total.saturating_add(*amount);
+                true
+            }
+            Act::CountAndGet { amount, total } => {
+                self.total = self.total.saturating_add(*amount);
+                fits(total.as_ref(), &self.total)
+            }
+            Act::Total { total } => fits(total.as_ref(), &self.total),
+            Act::Acquire { holder, is_granted } => {
+                let is_free = self.holder.is_none();
+                self.holder = self.holder.or(Some(*holder));
+                fits(is_granted.as_ref(), &is_free)
+            }
+            Act::Release { holder, is_granted } => {
+                let is_held = self.holder == Some(*holder);
+                self.holder = self.holder.filter(|_| !is_held);
+                fits(is_granted.as_ref(), &is_held)
+            }
+        }
+    }
+
+    fn take(&mut self, order: Order) -> Option<u64> {
+        let last = self.values.len().checked_sub(1)?;
+        let place = match order {
+            Order::First => 0,
+            Order::Last => last,
+            Order::Greatest => {
+                let greatest = self.values.iter().max()?;
+                self.values.iter().position(|value| value == greatest)?
+            }
+        };
+        Some(self.values.remove(place))
+    }
+}

@@ -1,0 +1,9 @@
+//! The types that rehearsal's engine and checkers share: time, digests, histories, services and
+//! their sequential models. `rehearsal-sim` re-exports them.
+
+pub mod act;
+pub mod digest;
+pub mod history;
+pub mod model;
+pub mod service;
+pub mod time;

@@ -1,0 +1,25 @@
+//! The slot in which the engine caches what it derives from a plan.
+
+#![allow(clippy::disallowed_types, reason = "the cached value depends on the plan alone")]
+
+use std::any::Any;
+use std::fmt;
+use std::sync::{Arc, OnceLock};
+
+/// A plan's distributions as sampling tables, built by the first run and shared by all seeds. If the
+/// plan changes afterwards, the engine notices and builds new tables.
+#[derive(Clone, Default)]
+pub struct Laws(Arc<OnceLock<Arc<dyn Any + Send + Sync>>>);
+
+impl Laws {
+    pub(crate) fn get_or_init<T: Any + Send + Sync>(&self, build: impl FnOnce() -> T) -> Arc<T> {
+        let cached = self.0.get_or_init(|| Arc::new(build())).clone();
+        cached.downcast().expect("the engine caches one type")
+    }
+}
+
+impl fmt::Debug for Laws {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Laws(..)")
+    }
+}
