@@ -1,36 +1,26 @@
-//! The cast of rehearsal: protocols as deterministic state machines.
+//! The bundled protocols of rehearsal, as deterministic state machines.
 //!
-//! One folder per protocol. [`parts`] holds building blocks that are no protocol by themselves,
-//! [`events`] the vocabularies that several protocols share, so that one invariant judges them all,
-//! and [`catalog`] names every protocol. This is teaching code: it is meant to be read next to the
-//! papers it cites, and it keeps their names.
+//! Each protocol family is a crate of its own. This crate re-exports them and lists every protocol in
+//! the [`catalog`]. [`parts`] has reusable components, and [`events`] has event types that several
+//! protocols share so that the same invariants check them all. The code is meant to be read beside
+//! the papers that it cites, and uses their names.
 
-#![deny(missing_docs)]
-
-pub mod bank;
-// Unit tests do without these two: naming a protocol there compiles the engine for it.
-#[cfg(not(test))]
-pub mod canary;
-#[cfg(not(test))]
 pub mod catalog;
-pub mod chandy_lamport;
-pub mod clock_sync;
-pub mod controller;
-pub mod counter;
-pub mod dataflow;
-pub mod events;
-pub mod invariants;
-pub mod key_placement;
-pub mod lessons;
-pub mod load_balancing;
-pub mod lock;
-pub mod multi_paxos;
-pub mod naive_broadcast;
-pub mod parts;
-pub mod paxos;
-pub mod ping;
-pub mod primary_backup;
-pub mod raft;
-pub mod shared_set;
-pub mod transfer;
-pub mod work_queue;
+
+pub use rehearsal_protocols_balancing::{key_placement, load_balancing};
+pub use rehearsal_protocols_basics::{canary, clock_sync, lessons, ping, transfer};
+pub use rehearsal_protocols_common::events;
+pub use rehearsal_protocols_consensus::{invariants, multi_paxos, naive_broadcast, paxos, raft};
+pub use rehearsal_protocols_coordination::{bank, controller, lock};
+pub use rehearsal_protocols_messaging::work_queue;
+pub use rehearsal_protocols_storage::{counter, primary_backup, shared_set};
+pub use rehearsal_protocols_streaming::{chandy_lamport, dataflow};
+
+/// Reusable components of protocols.
+pub mod parts {
+    pub use rehearsal_protocols_common::{
+        append_log, ballot, clerk, configuration, digest, disk, hashing, kv, machine, patience,
+        quorum, roles, seeker, session, station,
+    };
+    pub use rehearsal_protocols_streaming::{sketches, windowing};
+}

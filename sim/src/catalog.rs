@@ -144,12 +144,9 @@ pub struct ConfigError {
 impl Entry {
     /// The entry of a protocol.
     ///
-    /// The engine is compiled for each protocol whose entry is in use, which takes a while. `cargo`
-    /// compiles it for some protocols only where `REHEARSAL_CAST` names them, as in
-    /// `REHEARSAL_CAST=raft,ping cargo build`: the others are there with all their tables, but can not
-    /// run. That is for writing a protocol; what is shipped is built without it.
+    /// This instantiates the engine for the protocol. Keep the result in a `static`: a `const` is
+    /// compiled again in every crate that uses it.
     pub const fn of<P: Protocol>() -> Entry {
-        let is_cast = is_cast(P::NAME);
         Entry {
             name: P::NAME,
             summary: P::SUMMARY,
@@ -165,47 +162,29 @@ impl Entry {
             probes: P::PROBES,
             invariants: invariants::<P>,
             bugs: bugs::<P>,
-            config_schema: || schemars::schema_for!(P::Config).to_value(),
-            config_default: config_default::<P>,
-            configure: configure::<P>,
-            review: |config, round_trip| open::<P>(config).review(round_trip),
-            review_cluster: |config, counts| open::<P>(config).review_cluster(counts),
-            review_beside: |own, common| open::<P>(own).review_beside(open::<P>(common)),
-            vary: vary::<P>,
-            run: if is_cast { simulation::run::<P> } else { |plan, _, _| left_out(plan) },
-            twins: if is_cast { simulation::twins::<P> } else { |plan, _, _| left_out(plan) },
-            stage: if is_cast { simulation::script::stage::<P> } else { |plan| left_out(plan) },
+            config_schema: config_schema::<P::Config>,
+            config_default: config_default::<P::Config>,
+            configure: configure::<P::Config>,
+            review: review::<P::Config>,
+            review_cluster: review_cluster::<P::Config>,
+            review_beside: review_beside::<P::Config>,
+            vary: vary::<P::Config>,
+            run: simulation::run::<P>,
+            twins: simulation::twins::<P>,
+            stage: simulation::script::stage::<P>,
         }
     }
 }
 
-/// Whether the engine is compiled for the protocol of this name.
-const fn is_cast(name: &str) -> bool {
-    let Some(cast) = option_env!("REHEARSAL_CAST") else { return true };
-    let (cast, name) = (cast.as_bytes(), name.as_bytes());
-    let mut start = 0;
-    while start < cast.len() {
-        let (mut at, mut is_same) = (0, true);
-        while start + at < cast.len() && cast[start + at] != b',' {
-            is_same = is_same && at < name.len() && name[at] == cast[start + at];
-            at += 1;
-        }
-        if is_same && at == name.len() {
-            return true;
-        }
-        start += at + 1;
-    }
-    false
-}
+// The compiler shares instances of `#[inline(never)]` functions between crates. Without the attribute,
+// a catalog that copies an entry from another crate would compile everything behind it again.
 
-fn left_out(plan: &Plan) -> ! {
-    panic!("REHEARSAL_CAST left the protocol of {} out of this build", plan.scenario)
-}
-
+#[inline(never)]
 fn roles<P: Protocol>() -> Vec<RoleInfo> {
     P::Role::ALL.iter().map(|(_, info)| *info).collect()
 }
 
+#[inline(never)]
 fn invariants<P: Protocol>() -> Vec<PropertyInfo> {
     P::INVARIANTS
         .iter()
@@ -213,26 +192,45 @@ fn invariants<P: Protocol>() -> Vec<PropertyInfo> {
         .collect()
 }
 
+#[inline(never)]
 fn bugs<P: Protocol>() -> Vec<BugInfo> {
     P::Bug::ALL.iter().map(|bug| bug.info()).collect()
 }
 
-fn config_default<P: Protocol>() -> Value {
-    serde_json::to_value(P::Config::default()).expect("a configuration is plain data")
+#[inline(never)]
+fn config_schema<C: Config>() -> Value {
+    schemars::schema_for!(C).to_value()
 }
 
-fn vary<P: Protocol>(
-    config: &ErasedConfig,
-    dice: &mut Stream,
-    round_trip: Span,
-    count: u32,
-) -> Value {
-    let drawn = open::<P>(config).clone().vary(dice, round_trip).vary_cluster(dice, count);
+#[inline(never)]
+fn review<C: Config>(config: &ErasedConfig, round_trip: Span) -> Vec<Remark> {
+    open::<C>(config).review(round_trip)
+}
+
+#[inline(never)]
+fn review_cluster<C: Config>(config: &ErasedConfig, counts: &[u32]) -> Vec<Remark> {
+    open::<C>(config).review_cluster(counts)
+}
+
+#[inline(never)]
+fn review_beside<C: Config>(own: &ErasedConfig, common: &ErasedConfig) -> Vec<Remark> {
+    open::<C>(own).review_beside(open(common))
+}
+
+#[inline(never)]
+fn config_default<C: Config>() -> Value {
+    serde_json::to_value(C::default()).expect("a configuration is plain data")
+}
+
+#[inline(never)]
+fn vary<C: Config>(config: &ErasedConfig, rng: &mut Stream, round_trip: Span, count: u32) -> Value {
+    let drawn = open::<C>(config).clone().vary(rng, round_trip).vary_cluster(rng, count);
     serde_json::to_value(drawn).expect("a configuration is plain data")
 }
 
-fn configure<P: Protocol>(table: &Value) -> Result<ErasedConfig, ConfigError> {
-    match serde_path_to_error::deserialize::<_, P::Config>(table) {
+#[inline(never)]
+fn configure<C: Config>(table: &Value) -> Result<ErasedConfig, ConfigError> {
+    match serde_path_to_error::deserialize::<_, C>(table) {
         Ok(config) => Ok(ErasedConfig(Arc::new(config))),
         Err(error) => {
             let path = error.path().to_string();
@@ -243,6 +241,6 @@ fn configure<P: Protocol>(table: &Value) -> Result<ErasedConfig, ConfigError> {
 }
 
 /// Opens a configuration that this protocol's entry made.
-pub(crate) fn open<P: Protocol>(config: &ErasedConfig) -> &P::Config {
+pub(crate) fn open<C: Config>(config: &ErasedConfig) -> &C {
     config.0.downcast_ref().expect("the plan's configuration was made by this protocol's entry")
 }

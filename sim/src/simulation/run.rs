@@ -29,6 +29,7 @@ const MOST_DRAWN: usize = 64;
 pub(super) const TELL_EVERY: u64 = 1 << 14;
 
 /// Runs a plan with a seed.
+#[inline(never)]
 pub(crate) fn run<P: Protocol>(plan: &Plan, seed: u64, watch: &Watch) -> Record {
     let mut simulation = Simulation::<P>::new(plan, seed, watch.trace_rows);
     simulation.world.progress = watch.progress;

@@ -22,6 +22,7 @@ use crate::time::SimTime;
 
 /// Runs a plan with a seed twice at once. Gives back the record of one of the two, traced as the watch
 /// asks for, or the first difference.
+#[inline(never)]
 pub(crate) fn twins<P: Protocol>(
     plan: &Plan,
     seed: u64,

@@ -26,7 +26,7 @@ impl<'a, P: Protocol> Versions<'a, P> {
     /// plain node asks.
     pub(super) fn new(plan: &'a Plan, nodes: &mut [Node<P>]) -> Versions<'a, P> {
         let version = |node: Option<&'a PlannedNode>| Version {
-            config: catalog::open::<P>(
+            config: catalog::open::<P::Config>(
                 node.and_then(|node| node.config.as_ref()).unwrap_or(&plan.config),
             ),
             bugs: BugSet::of(node.and_then(|node| node.bugs.as_ref()).unwrap_or(&plan.bugs)),

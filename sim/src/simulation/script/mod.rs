@@ -23,6 +23,7 @@ const ROUNDS: usize = 1_000;
 
 /// Opens a stage for a plan. Its network, processors, clocks,
 /// workload and faults are not used.
+#[inline(never)]
 pub(crate) fn stage<P: Protocol>(plan: &Plan) -> Box<dyn Stage + '_> {
     let mut simulation = Simulation::<P>::new(plan, plan.seed, usize::MAX);
     simulation.world.by_hand = true;

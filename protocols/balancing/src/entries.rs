@@ -1,0 +1,8 @@
+//! This family's catalog entries. They are statics so that the engine is compiled here only.
+
+use rehearsal_sim::catalog::Entry;
+
+/// The `key-placement` protocol.
+pub static KEY_PLACEMENT: Entry = Entry::of::<crate::key_placement::KeyPlacement>();
+/// The `load-balancing` protocol.
+pub static LOAD_BALANCING: Entry = Entry::of::<crate::load_balancing::LoadBalancing>();

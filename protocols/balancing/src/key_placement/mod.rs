@@ -1,0 +1,205 @@
+//! Key placement: clients compute which cache has a key.
+//!
+//! **Problem.** Values are slow to load, so caches keep them. Each value should be loaded once, which needs
+//! that all clients ask the same cache for it, and go on doing so when a cache comes or goes.
+//! **Idea.** Nobody keeps a list. Whoever knows which caches there are computes the place of a key from the
+//! two ([`parts::hashing`](rehearsal_protocols_common::hashing)). Caches say that they are there; a client that hears
+//! nothing from one for a while places without it.
+//!
+//! ```text
+//!   client1  get(7): 7 is n2's    --Get--.            .-Value-> ok       get(7): 7 is n3's  --Get--.
+//!   n2       --Here--> ...               '-- loads --'   crashes                                   |
+//!   n3       --Here--> ...                                                            loads it again
+//! ```
+//!
+//! **What breaks without it.** With a hash modulo the number of caches one crash moves almost every key, and
+//! all caches load almost everything anew ([`Bug::NoRing`] does so under the name of a ring). Without limits
+//! one cache of ten has a good part more than its share.
+//!
+//! The caches are real nodes, and what a move costs is seen in the times of the requests. How evenly *all*
+//! keys are spread is counted by the clients instead, in a survey of keys that nobody asks for: a place is
+//! a pure function of key and caches, so that a message for each of 100 000 keys would tell nothing more.
+//!
+//! Not modelled: caches that are full, values that change (see the key-value protocols), clients that know
+//! more than what they heard.
+
+mod bugs;
+mod client;
+mod config;
+mod invariants;
+mod server;
+mod service;
+mod survey;
+mod table;
+
+use rehearsal_sim::effects::Effects;
+use rehearsal_sim::invariant::Invariant;
+use rehearsal_sim::kinds;
+use rehearsal_sim::protocol::{self, Boot, Input, NodeId, Probe, Protocol, Reach, explorable};
+use rehearsal_sim::simulation::Digest;
+use rehearsal_sim::view::View;
+
+pub use bugs::Bug;
+pub use client::Client;
+pub use config::{Algorithm, Config};
+pub use server::Server;
+pub use service::{Get, GetModel, GetService};
+pub use table::Table;
+
+use rehearsal_protocols_common::roles::Role;
+
+/// A node.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum KeyPlacement {
+    /// A cache.
+    Server(Server),
+    /// Knows where keys are.
+    Client(Box<Client>),
+}
+const _: () = explorable::<KeyPlacement>();
+
+/// What nodes say to each other.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[allow(missing_docs)]
+pub enum Message {
+    /// A cache is there; its id is what places are computed from.
+    Here { id: u32 },
+    /// A client asks for the value of a key.
+    Get { number: u64, key: u64 },
+    /// The value.
+    Value { number: u64, value: u64 },
+}
+kinds!(Message { Here, Get, Value });
+impl protocol::Message for Message {
+    fn digest(&self, digest: &mut Digest) {
+        match *self {
+            Message::Here { id } => digest.word(id.into()),
+            Message::Get { number, key: word } | Message::Value { number, value: word } => {
+                digest.word(number);
+                digest.word(word);
+            }
+        }
+    }
+}
+
+/// What a node may set to ring.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Timer {
+    /// A cache says again that it is there.
+    Beat,
+    /// A cache has loaded the value of this key.
+    Loaded(u64),
+    /// A client has heard nothing from this cache for too long.
+    Silent(NodeId),
+    /// A client asks again for what it asked with this number.
+    Again(u64),
+    /// The caches that a client knows of have been the same for a while.
+    Settled,
+}
+kinds!(Timer { Beat, Loaded, Silent, Again, Settled });
+
+/// What observers may know, all noted by clients.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[allow(missing_docs)]
+pub enum Event {
+    /// A cache is placed with from now on.
+    Came { server: NodeId },
+    /// It is placed without it.
+    Went { server: NodeId },
+    /// A key is asked for there. `stays` says that the algorithm promises to move it only when one of the
+    /// two caches came or went.
+    Asked { key: u64, server: NodeId, stays: bool },
+}
+kinds!(Event { Came, Went, Asked });
+
+type Fx<'a> = Effects<'a, KeyPlacement>;
+
+impl Protocol for KeyPlacement {
+    const NAME: &'static str = "key-placement";
+    const SUMMARY: &'static str = "clients compute which cache has a key: rings, lots, remainders";
+    const INVARIANTS: &'static [Invariant<Event>] = &[invariants::keys_stay::INVARIANT];
+    const METRICS: &'static [&'static str] = &[
+        "loads",
+        "retries",
+        "surveyed",
+        "moved",
+        "moved_needlessly",
+        "forwarded",
+        "passed_on",
+        "squares",
+        "fullest_max",
+        "keys",
+        "keys_fairness_milli",
+        "asked",
+        "asked_fairness_milli",
+    ];
+    const PROBES: &'static [Probe] = &[
+        Probe { name: "server_went", sentence: "a client placed keys without a cache" },
+        Probe { name: "joined_load", sentence: "a key was asked for while it was being loaded" },
+        Probe { name: "no_server", sentence: "a client knew of no cache at all" },
+    ];
+    type Bug = Bug;
+    type Config = Config;
+    type Role = Role;
+    type Service = GetService;
+    type Message = Message;
+    type Timer = Timer;
+    type Record = u32; // a cache's id
+    type Event = Event;
+
+    fn boot(boot: Boot<'_, KeyPlacement>, fx: &mut Fx<'_>) -> KeyPlacement {
+        match boot.role {
+            Role::Server => KeyPlacement::Server(Server::boot(boot.disk, fx)),
+            Role::Client => KeyPlacement::Client(Box::new(Client::boot(fx))),
+        }
+    }
+
+    fn step(&mut self, input: Input<KeyPlacement>, fx: &mut Fx<'_>) {
+        match (self, input) {
+            (KeyPlacement::Server(server), Input::Message { from, body }) => {
+                if let Message::Get { number, key } = body {
+                    server.get(from, number, key, fx);
+                }
+            }
+            (KeyPlacement::Server(server), Input::Timer(Timer::Loaded(key))) => {
+                server.loaded(key, fx);
+            }
+            (KeyPlacement::Server(server), Input::Timer(_)) => server.beat(fx),
+            (KeyPlacement::Server(_), Input::WriteFailed { .. }) => {
+                fx.exit("the disk refused a write");
+            }
+            (KeyPlacement::Client(client), Input::Call { id, operation }) => {
+                client.call(id, operation, fx);
+            }
+            (KeyPlacement::Client(client), Input::Message { from, body }) => match body {
+                Message::Here { id } => client.heard(from, id, fx),
+                Message::Value { number, value } => client.answered(number, value, fx),
+                Message::Get { .. } => {}
+            },
+            (KeyPlacement::Client(client), Input::Timer(timer)) => match timer {
+                Timer::Silent(server) => client.silent(server, fx),
+                Timer::Again(number) => client.ask_again(number, fx),
+                Timer::Settled => client.settled(fx),
+                Timer::Beat | Timer::Loaded(_) => {}
+            },
+            // Nobody calls caches, clients write nothing, and who refuses is silent soon.
+            (KeyPlacement::Server(_), Input::Call { .. } | Input::Refused { .. })
+            | (KeyPlacement::Client(_), Input::WriteFailed { .. } | Input::Refused { .. }) => {}
+        }
+    }
+
+    fn view(&self, view: &mut View) {
+        match self {
+            KeyPlacement::Server(server) => server.view(view),
+            KeyPlacement::Client(client) => client.view(view),
+        }
+    }
+
+    /// Any cache will do: whoever is asked loads what it does not have.
+    fn missing_quorum(reach: &Reach<'_, KeyPlacement>) -> Option<String> {
+        let is_server = |(_, role): &(u32, &Role)| **role == Role::Server;
+        let mut servers = (0..).zip(reach.roles).filter(is_server).map(|(id, _)| NodeId(id));
+        let none_is_up = !servers.any(|server| (reach.up)(server));
+        none_is_up.then(|| "one cache is needed, and all are down".to_owned())
+    }
+}

@@ -1,0 +1,73 @@
+//! A cache: has what was asked for since it started, and loads the rest.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rehearsal_sim::protocol::{NodeId, Survivor};
+use rehearsal_sim::view::View;
+
+use super::service::stored;
+use super::{Fx, Message, Timer};
+use rehearsal_protocols_common::roles::Role;
+
+/// A cache.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Server {
+    /// Drawn at the first start and kept on disk, so that it has its old keys when it comes back.
+    id: u32,
+    has: BTreeSet<u64>,
+    /// The keys whose values are being loaded, with who waits for them.
+    loading: BTreeMap<u64, Vec<(NodeId, u64)>>,
+}
+
+impl Server {
+    /// A cache whose id is lost or unreadable is a new one: nobody was promised anything.
+    pub(super) fn boot(disk: &[Survivor<u32>], fx: &mut Fx<'_>) -> Server {
+        let known = disk.iter().find_map(|survivor| match survivor {
+            Survivor::Intact(id) => Some(*id),
+            _ => None,
+        });
+        let id = known.unwrap_or_else(|| {
+            let id = u32::try_from(fx.pick(1 << 32)).expect("it has 32 bits");
+            fx.rewrite(vec![id]);
+            id
+        });
+        fx.arm_synced(Timer::Beat, rehearsal_sim::time::Span::ZERO);
+        Server { id, has: BTreeSet::new(), loading: BTreeMap::new() }
+    }
+
+    /// Says to every client that it is there.
+    pub(super) fn beat(&self, fx: &mut Fx<'_>) {
+        for client in fx.all(Role::Client) {
+            fx.send(client, Message::Here { id: self.id });
+        }
+        fx.arm(Timer::Beat, fx.config().heartbeat);
+    }
+
+    pub(super) fn get(&mut self, client: NodeId, number: u64, key: u64, fx: &mut Fx<'_>) {
+        fx.share("asked", 1);
+        if self.has.contains(&key) {
+            fx.send(client, Message::Value { number, value: stored(key) });
+            return;
+        }
+        let waiting = self.loading.entry(key).or_default();
+        if waiting.is_empty() {
+            fx.count("loads", 1);
+            fx.arm(Timer::Loaded(key), fx.config().load_time);
+        } else {
+            fx.count("joined_load", 1);
+        }
+        waiting.push((client, number));
+    }
+
+    pub(super) fn loaded(&mut self, key: u64, fx: &mut Fx<'_>) {
+        self.has.insert(key);
+        for (client, number) in self.loading.remove(&key).into_iter().flatten() {
+            fx.send(client, Message::Value { number, value: stored(key) });
+        }
+    }
+
+    pub(super) fn view(&self, view: &mut View) {
+        view.field("keys", self.has.len());
+        view.field("loading", self.loading.len());
+    }
+}

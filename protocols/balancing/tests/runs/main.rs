@@ -1,0 +1,4 @@
+//! Runs each protocol in the engine: without faults, with faults, and with its planted bugs.
+
+mod key_placement;
+mod load_balancing;

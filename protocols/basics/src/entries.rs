@@ -1,0 +1,16 @@
+//! This family's catalog entries. They are statics so that the engine is compiled here only.
+
+use rehearsal_sim::catalog::Entry;
+
+/// The `ping` protocol.
+pub static PING: Entry = Entry::of::<crate::ping::Ping>();
+/// The `clock-sync` protocol.
+pub static CLOCK_SYNC: Entry = Entry::of::<crate::clock_sync::ClockSync>();
+/// The `transfer` protocol.
+pub static TRANSFER: Entry = Entry::of::<crate::transfer::Transfer>();
+/// The `rpc` protocol.
+pub static RPC: Entry = Entry::of::<crate::lessons::rpc::Rpc>();
+/// The `clocks` protocol.
+pub static CLOCKS: Entry = Entry::of::<crate::lessons::clocks::Clocks>();
+/// The `heartbeat` protocol.
+pub static HEARTBEAT: Entry = Entry::of::<crate::lessons::heartbeat::Heartbeat>();

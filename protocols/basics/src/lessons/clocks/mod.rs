@@ -1,0 +1,339 @@
+//! Clocks: time of day does not tell what came first. Causes do.
+//!
+//! **Problem.** Processes write down what happens to them, each by its own clock, and a historian puts it
+//! together. By wall clocks an answer may come before its question:
+//!
+//! ```text
+//!   n1  question -.                         12:00:01.000
+//!   n2             '-> heard, answer -.     12:00:00.925   its clock is 80 ms behind
+//!   n3                                 '->  12:00:01.010
+//! ```
+//!
+//! **Idea.** Lamport's clocks count events, and whoever hears a message counts on from the larger number: so a
+//! cause always has a smaller number than its effect (Lamport 1978, *Time, Clocks, and the Ordering of Events in a
+//! Distributed System*, CACM 21(7)). The reverse is not true: of two numbers one is smaller, even where neither
+//! event can have known of the other. Vector clocks count the events of each process by itself, and tell these
+//! cases apart, too (Fidge 1988; Mattern 1989, *Virtual Time and Global States of Distributed Systems*).
+//!
+//! **What breaks without it.** A process that counts on from its own number alone ([`Bug::SenderIgnored`]) is as
+//! wrong as a clock that is behind. One that takes the sender's vector for its own ([`Bug::VectorReplaced`]) forgets what it
+//! knew.
+
+mod bugs;
+mod config;
+mod historian;
+mod invariants;
+
+use rehearsal_sim::effects::Effects;
+use rehearsal_sim::invariant::Invariant;
+use rehearsal_sim::protocol::{
+    self, Boot, Input, NodeId, Protocol, Reach, RoleInfo, Standing, explorable,
+};
+use rehearsal_sim::simulation::Digest;
+use rehearsal_sim::time::LocalTime;
+use rehearsal_sim::view::View;
+use rehearsal_sim::{kinds, mutant};
+
+pub use bugs::Bug;
+pub use config::{Config, Order, Say};
+pub use historian::Historian;
+
+use super::Tasks;
+use rehearsal_protocols_common::disk;
+
+/// Something that happened: the `nth` event of a process, from 1.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Moment {
+    /// To whom.
+    pub process: NodeId,
+    /// Which of its events.
+    pub nth: u64,
+}
+
+impl std::fmt::Debug for Moment {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{:?}.{}", self.process, self.nth)
+    }
+}
+
+/// An event with its time by all three clocks.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Stamp {
+    /// What happened.
+    pub moment: Moment,
+    /// By the wall clock of the process.
+    pub wall: LocalTime,
+    /// By Lamport's clock.
+    pub lamport: u64,
+    /// How many events of each process it may depend on, itself among them.
+    pub vector: Vec<u64>,
+}
+
+impl Stamp {
+    /// Its place in a history that is ordered by this clock.
+    pub fn place(&self, order: Order) -> Place {
+        let time = match order {
+            Order::WallClock => self.wall.0,
+            Order::Lamport => self.lamport,
+        };
+        Place { time, moment: self.moment }
+    }
+
+    /// Whether it may be a cause of the other event.
+    pub fn is_before(&self, other: &Stamp) -> bool {
+        self != other && self.vector.iter().zip(&other.vector).all(|(mine, theirs)| mine <= theirs)
+    }
+}
+
+/// The place of an event in a history: by a clock, and by the numbers of the processes where it shows the same.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[allow(missing_docs)]
+pub struct Place {
+    pub time: u64,
+    pub moment: Moment,
+}
+
+/// What nodes say to each other.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Message {
+    /// A process says something to another one.
+    Word(Stamp),
+    /// It tells the historian what happened.
+    Report(Stamp),
+}
+kinds!(Message { Word, Report });
+impl protocol::Message for Message {
+    fn digest(&self, digest: &mut Digest) {
+        let (Message::Word(stamp) | Message::Report(stamp)) = self;
+        digest.word(stamp.wall.0);
+        digest.word(stamp.lamport);
+        stamp.vector.iter().for_each(|count| digest.word(*count));
+    }
+}
+
+/// What a process may set to ring: the time of a line of the plan.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[allow(missing_docs)]
+pub enum Timer {
+    Plan(usize),
+}
+kinds!(Timer { Plan });
+
+/// What observers may know.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Event {
+    /// Something happened to a process.
+    Happened {
+        /// Where the historian will put it.
+        place: Place,
+        /// Its time by the vector clock.
+        vector: Vec<u64>,
+        /// Where the sending stands, if it is that a message came.
+        cause: Option<Place>,
+    },
+}
+kinds!(Event { Happened });
+
+/// What a node is started as.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Role {
+    /// Talks to others.
+    Process,
+    /// Writes down what happens.
+    Historian,
+}
+impl protocol::Role for Role {
+    const ALL: &'static [(Role, RoleInfo)] = &[
+        (Role::Process, RoleInfo::new("process", "processes", 3).called()),
+        (Role::Historian, RoleInfo::new("historian", "historians", 1)),
+    ];
+}
+
+/// A node.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Clocks {
+    /// Talks to others.
+    Process(Process),
+    /// Writes down what happens.
+    Historian(Historian),
+    /// A process whose disk is damaged: it does not know its numbers any more, and is silent.
+    Damaged,
+}
+const _: () = explorable::<Clocks>();
+
+/// The clocks of a process. They are on its disk, so that no number comes twice.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Process {
+    lamport: u64,
+    vector: Vec<u64>,
+}
+
+type Fx<'a> = Effects<'a, Clocks>;
+
+impl Process {
+    /// Something happens, and all clocks move on.
+    fn happen(&mut self, cause: Option<Stamp>, fx: &mut Fx<'_>) -> Stamp {
+        let (me, order) = (fx.me(), fx.config().order);
+        self.lamport += 1;
+        self.vector[me.index()] += 1;
+        let stamp = Stamp {
+            moment: Moment { process: me, nth: self.vector[me.index()] },
+            wall: fx.wall(),
+            lamport: self.lamport,
+            vector: self.vector.clone(),
+        };
+        fx.rewrite(vec![self.clone()]);
+        fx.note_synced(Event::Happened {
+            place: stamp.place(order),
+            vector: stamp.vector.clone(),
+            cause: cause.map(|cause| cause.place(order)),
+        });
+        for historian in fx.all(Role::Historian) {
+            fx.send_synced(historian, Message::Report(stamp.clone()));
+        }
+        stamp
+    }
+
+    fn say(&mut self, to: NodeId, fx: &mut Fx<'_>) {
+        let stamp = self.happen(None, fx);
+        fx.send_synced(to, Message::Word(stamp));
+    }
+
+    /// Whoever hears something knows what its sender knew.
+    fn hear(&mut self, word: Stamp, fx: &mut Fx<'_>) {
+        let latest = self.lamport.max(word.lamport);
+        self.lamport = mutant!(fx, Bug::SenderIgnored, latest, self.lamport);
+        let both = self.vector.iter().zip(&word.vector);
+        let known = both.map(|(mine, theirs)| *mine.max(theirs)).collect();
+        self.vector = mutant!(fx, Bug::VectorReplaced, known, word.vector.clone());
+        self.happen(Some(word), fx);
+    }
+
+    /// Says something to anybody else.
+    fn chat(&mut self, fx: &mut Fx<'_>) {
+        let others: Vec<NodeId> = fx.all(Role::Process).filter(|other| *other != fx.me()).collect();
+        if others.is_empty() {
+            self.happen(None, fx);
+            return;
+        }
+        let place = usize::try_from(fx.pick(others.len() as u64)).expect("a place in the list");
+        self.say(others[place], fx);
+    }
+}
+
+impl Protocol for Clocks {
+    const NAME: &'static str = "clocks";
+    const SUMMARY: &'static str = "processes date what happens by wall, Lamport and vector clocks";
+    const INVARIANTS: &'static [Invariant<Event>] =
+        &[invariants::causes_come_first::INVARIANT, invariants::vectors_tell_the_past::INVARIANT];
+    const METRICS: &'static [&'static str] = &["events", "ordered_pairs", "concurrent_pairs"];
+    const RANKS: &'static [&'static str] = &[disk::DAMAGED];
+    type Bug = Bug;
+    type Config = Config;
+    type Role = Role;
+    type Service = Tasks;
+    type Message = Message;
+    type Timer = Timer;
+    type Record = Process;
+    type Event = Event;
+
+    fn boot(boot: Boot<'_, Clocks>, fx: &mut Fx<'_>) -> Clocks {
+        if boot.role == Role::Historian {
+            return Clocks::Historian(Historian::default());
+        }
+        let Some(records) = disk::restore(boot.disk, fx) else { return Clocks::Damaged };
+        if let Some(kept) = records.last() {
+            return Clocks::Process((*kept).clone());
+        }
+        let (me, lines) = (fx.me().0 + 1, fx.config().plan.iter().enumerate());
+        for (line, say) in lines.filter(|(_, say)| say.from == me) {
+            fx.arm(Timer::Plan(line), say.at);
+        }
+        let count = fx.all(Role::Process).count();
+        Clocks::Process(Process { lamport: 0, vector: vec![0; count] })
+    }
+
+    fn step(&mut self, input: Input<Clocks>, fx: &mut Fx<'_>) {
+        match (self, input) {
+            (Clocks::Process(process), Input::Message { body: Message::Word(word), .. }) => {
+                process.hear(word, fx);
+            }
+            (Clocks::Process(process), Input::Timer(Timer::Plan(line))) => {
+                match fx.config().plan[line].to {
+                    Some(to) => process.say(NodeId(to - 1), fx),
+                    None => _ = process.happen(None, fx),
+                }
+            }
+            (Clocks::Process(process), Input::Call { id, .. }) => {
+                process.chat(fx);
+                fx.reply(id, ());
+            }
+            (Clocks::Process(_), Input::WriteFailed { .. }) => fx.exit("the disk refused a write"),
+            (Clocks::Historian(historian), Input::Message { body: Message::Report(stamp), .. }) => {
+                historian.write_down(stamp, fx);
+            }
+            _ => {}
+        }
+    }
+
+    fn view(&self, view: &mut View) {
+        match self {
+            Clocks::Process(process) => {
+                view.field("lamport", process.lamport);
+                view.field("vector", format!("{:?}", process.vector));
+            }
+            Clocks::Historian(historian) => historian.view(view),
+            Clocks::Damaged => {}
+        }
+    }
+
+    fn standing(&self) -> Standing {
+        match self {
+            Clocks::Damaged => disk::STANDING_ASIDE,
+            Clocks::Process(_) | Clocks::Historian(_) => Standing::NONE,
+        }
+    }
+
+    fn missing_quorum(reach: &Reach<'_, Clocks>) -> Option<String> {
+        disk::missing_server(reach, Role::Process)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rehearsal_sim::time::LocalTime;
+
+    use super::*;
+
+    /// n1 says something to n2, and n2 to n3, who never hears it: it has said something to n1 meanwhile.
+    #[test]
+    fn vectors_tell_which_events_are_concurrent() {
+        let stamp = |process, nth, lamport, vector: [u64; 3]| Stamp {
+            moment: Moment { process: NodeId(process), nth },
+            wall: LocalTime(0),
+            lamport,
+            vector: vector.to_vec(),
+        };
+        let events = [
+            ("a", stamp(0, 1, 1, [1, 0, 0])),
+            ("b", stamp(1, 1, 2, [1, 1, 0])),
+            ("c", stamp(1, 2, 3, [1, 2, 0])),
+            ("d", stamp(2, 1, 1, [0, 0, 1])),
+            ("e", stamp(2, 2, 2, [0, 0, 2])),
+            ("f", stamp(0, 2, 3, [2, 0, 2])),
+        ];
+        let mut concurrent = Vec::new();
+        for (at, (name, one)) in events.iter().enumerate() {
+            for (other_name, other) in &events[at + 1..] {
+                if !one.is_before(other) && !other.is_before(one) {
+                    concurrent.push(format!("{name}{other_name}"));
+                }
+            }
+        }
+        assert_eq!(concurrent, ["ad", "ae", "bd", "be", "bf", "cd", "ce", "cf"]);
+        // Lamport's clocks put them into an order all the same.
+        let mut ordered = events.clone();
+        ordered.sort_by_key(|(_, stamp)| stamp.place(Order::Lamport));
+        assert_eq!(ordered.map(|(name, _)| name).concat(), "adbefc".to_owned());
+    }
+}

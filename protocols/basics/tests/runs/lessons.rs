@@ -1,0 +1,75 @@
+//! The lessons in the real engine, with and without their bugs.
+
+mod rpc {
+    use rehearsal_sim::catalog::Entry;
+    use serde_json::json;
+
+    use rehearsal_protocols_testing::{finds, holds_under_faults};
+
+    fn entry() -> &'static Entry {
+        &rehearsal_protocols_basics::entries::RPC
+    }
+
+    #[test]
+    fn it_holds_under_faults() {
+        holds_under_faults(entry(), &[3, 4], &json!({ "timeout": "30ms" }));
+    }
+
+    #[test]
+    fn its_bugs_are_found_under_faults() {
+        for bug in (entry().bugs)() {
+            finds(entry(), &[3, 4], &json!({ "timeout": "30ms" }), bug.slug);
+        }
+    }
+}
+
+mod clocks {
+    use rehearsal_sim::catalog::Entry;
+    use serde_json::json;
+
+    use rehearsal_protocols_testing::{finds, holds_under_faults};
+
+    fn entry() -> &'static Entry {
+        &rehearsal_protocols_basics::entries::CLOCKS
+    }
+
+    #[test]
+    fn it_holds_under_faults() {
+        holds_under_faults(entry(), &[3, 1], &json!({}));
+    }
+
+    #[test]
+    fn its_bugs_are_found_under_faults() {
+        for bug in (entry().bugs)() {
+            finds(entry(), &[3, 1], &json!({}), bug.slug);
+        }
+    }
+}
+
+mod heartbeat {
+    use rehearsal_sim::catalog::Entry;
+    use serde_json::{Value, json};
+
+    use rehearsal_protocols_testing::{finds, holds_under_faults};
+
+    fn entry() -> &'static Entry {
+        &rehearsal_protocols_basics::entries::HEARTBEAT
+    }
+
+    /// Servers that are down for 60 ms are missed.
+    fn quick() -> Value {
+        json!({ "every": "4ms", "detector": { "timeout": "16ms" } })
+    }
+
+    #[test]
+    fn it_holds_under_faults() {
+        holds_under_faults(entry(), &[3, 1], &quick());
+    }
+
+    #[test]
+    fn its_bugs_are_found_under_faults() {
+        for bug in (entry().bugs)() {
+            finds(entry(), &[3, 1], &quick(), bug.slug);
+        }
+    }
+}

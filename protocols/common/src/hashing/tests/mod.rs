@@ -1,0 +1,52 @@
+//! Placements beside what products chose, what papers and tables say, and what they promise.
+
+mod figures;
+mod golden;
+mod promises;
+
+use super::haproxy;
+use super::jump::Jump;
+use super::maglev::Maglev;
+use super::modulo::Modulo;
+use super::rendezvous::Rendezvous;
+use super::ring::Ring;
+use super::wrong::ShiftedModulo;
+use super::{Placement, Server};
+use crate::digest;
+
+type Make = fn(&[Server]) -> Box<dyn Placement>;
+
+/// Those that never move a key between two servers that stay.
+const CONSISTENT: [(&str, Make); 4] = [
+    ("ring", |servers| Box::new(Ring::new(servers, 20))),
+    ("HAProxy's ring", |servers| Box::new(haproxy::Ring::new(servers))),
+    ("jump", |servers| Box::new(Jump::new(servers))),
+    ("rendezvous", |servers| Box::new(Rendezvous::new(servers))),
+];
+
+/// Those that do.
+const OTHERS: [(&str, Make); 3] = [
+    ("modulo", |servers| Box::new(Modulo::new(servers))),
+    ("Maglev", |servers| Box::new(Maglev::new(servers, 1_009))),
+    ("(h + d) mod p", |servers| Box::new(ShiftedModulo::new(servers, 12_345))),
+];
+
+/// The hashes of so many keys.
+fn hashes(salt: u64, count: u64) -> impl Iterator<Item = u64> + Clone {
+    (0..count).map(move |key| digest::of(&[salt, key]))
+}
+
+/// How many keys move, and how many of them between servers that are there before and after.
+fn moves(
+    (before, after): (&dyn Placement, &dyn Placement),
+    changed: usize,
+    hashes: impl Iterator<Item = u64>,
+) -> (u64, u64) {
+    let (mut moved, mut needless) = (0, 0);
+    for hash in hashes {
+        let (from, to) = (before.owner(hash), after.owner(hash));
+        moved += u64::from(from != to);
+        needless += u64::from(from != to && from != Some(changed) && to != Some(changed));
+    }
+    (moved, needless)
+}

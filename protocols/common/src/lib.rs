@@ -1,0 +1,19 @@
+//! Components that the protocol families share: clients, retries, state machines, hashing and queueing.
+
+pub mod append_log;
+pub mod ballot;
+pub mod clerk;
+pub mod configuration;
+pub mod counter;
+pub mod digest;
+pub mod disk;
+pub mod events;
+pub mod hashing;
+pub mod kv;
+pub mod machine;
+pub mod patience;
+pub mod quorum;
+pub mod roles;
+pub mod seeker;
+pub mod session;
+pub mod station;

@@ -1,0 +1,162 @@
+//! Classic mistakes of who measures a queue, planted into a correct measurement of M/M/1 at a load of 0.8.
+//! Each gives a number of its own; `docs/queueing.md` lists them as a key for diagnosis.
+
+use rehearsal_protocols_common::station::{Ended, Station, StationConfig};
+use rehearsal_sim::law::{Law, Sampler};
+use rehearsal_sim::random::{Purpose, Seed, Stream};
+use rehearsal_sim::time::{LocalTime, Span};
+
+use crate::theory::{UNIT, exponential, units};
+use rehearsal_test_support::statistics::{REPLICATIONS, within};
+
+/// The true mean wait, in mean services.
+const WAIT: f64 = 4.0;
+const LOAD: f64 = 0.8;
+/// The band of the check that the right measurement passes.
+const BAND: f64 = 0.1;
+
+/// Draws the gap after a job and its service from two uniform numbers. A wait grows by the difference of the
+/// two, so that these are the ones whose dependence matters.
+type Draw<'a> = &'a dyn Fn(u64, u64) -> (u64, u64);
+
+/// What a measurement has to go by: the jobs in the order in which they ended, and how many each found.
+struct Measured {
+    ended: Vec<Ended<usize>>,
+    found: Vec<usize>,
+    /// How many were inside, in the mean over time.
+    inside: f64,
+}
+
+fn run(seed: u64, jobs: usize, draw: Draw) -> Measured {
+    let stream = |purpose| Stream::new(Seed(seed), purpose, 0);
+    let (mut gaps, mut services) = (stream(Purpose::Arrival), stream(Purpose::Processor));
+    let mut station = Station::new(&StationConfig::default());
+    let (mut now, mut ended, mut found) = (0, Vec::new(), Vec::new());
+    for job in 0..jobs {
+        let (gap, service) = draw(gaps.next_u64(), services.next_u64());
+        ended.extend(station.finish(LocalTime(now)));
+        found.push(station.inside());
+        station.arrive(LocalTime(now), job, Span(service), 0).unwrap();
+        now += gap;
+    }
+    let inside = station.books(LocalTime(now)).inside as f64 / now as f64;
+    Measured { ended, found, inside }
+}
+
+fn mean(values: impl Iterator<Item = f64>) -> f64 {
+    let (sum, count) = values.fold((0.0, 0), |(sum, count), value| (sum + value, count + 1));
+    sum / f64::from(count)
+}
+
+fn wait(ended: &Ended<usize>) -> f64 {
+    units(ended.began.0 - ended.came.0)
+}
+
+fn stay(ended: &Ended<usize>) -> f64 {
+    units(ended.ended.0 - ended.came.0)
+}
+
+/// The mean wait of a long run with these draws.
+fn long_run(draw: impl Fn(u64, u64) -> (u64, u64)) -> impl Fn(u64) -> f64 {
+    move |seed| mean(run(seed, 40_000, &draw).ended.iter().map(wait))
+}
+
+/// The laws of M/M/1.
+fn laws() -> (Sampler, Sampler) {
+    (exponential(1.0 / LOAD).compile(), exponential(1.0).compile())
+}
+
+/// A measurement with a mistake must give the number that the mistake is known by, and fail the check that
+/// the right one passes.
+#[track_caller]
+fn check(mistake: &str, truth: f64, reported: f64, measure: impl Fn(u64) -> f64) {
+    let samples: Vec<f64> = (0..REPLICATIONS).map(measure).collect();
+    let found = mean(samples.iter().copied());
+    assert!(within(&samples, truth, BAND).is_err(), "{mistake}: nobody notices {found}");
+    let off = (found - reported).abs() / reported.max(0.1);
+    assert!(off < 0.07, "{mistake}: {found}, and it is known by {reported}");
+}
+
+#[test]
+fn the_right_measurement_passes() {
+    let (gap, service) = laws();
+    let measure = long_run(|g, s| (gap.draw(g), service.draw(s)));
+    let samples: Vec<f64> = (0..REPLICATIONS).map(measure).collect();
+    assert_eq!(within(&samples, WAIT, BAND), Ok(()));
+}
+
+#[test]
+fn wrong_draws_are_noticed() {
+    let (gap, service) = laws();
+    let mean_gap = (UNIT as f64 / LOAD) as u64;
+    check("equal services", WAIT, 2.0, long_run(|g, _| (gap.draw(g), UNIT)));
+    check("equal gaps", WAIT, 1.7, long_run(|_, s| (mean_gap, service.draw(s))));
+    check(
+        "one number for gap and service",
+        WAIT,
+        0.0,
+        long_run(|g, _| (gap.draw(g), service.draw(g))),
+    );
+    check("u and 1 - u", WAIT, 7.02, long_run(|g, _| (gap.draw(g), service.draw(!g))));
+    let uniform = Law::Uniform { from: Span(0), to: Span(2 * UNIT) }.compile();
+    check("uniform services", WAIT, 2.66, long_run(|g, s| (gap.draw(g), uniform.draw(s))));
+}
+
+#[test]
+fn wrong_means_are_noticed() {
+    let (gap, service) = laws();
+    let draw = |g, s| (gap.draw(g), service.draw(s));
+    let long = |seed| run(seed, 40_000, &draw).ended;
+    check("the service counts as waiting", WAIT, 5.0, |seed| mean(long(seed).iter().map(stay)));
+    check("a hundred jobs from empty", WAIT, 3.12, |seed| {
+        mean((0..200).map(|n| mean(run(seed * 200 + n, 100, &draw).ended.iter().map(wait))))
+    });
+    check("jobs across a window of 50 are dropped", WAIT, 3.46, |seed| {
+        let ended = long(seed);
+        let window = |time: LocalTime| time.0 / (50 * UNIT);
+        mean(ended.iter().filter(|job| window(job.came) == window(job.ended)).map(wait))
+    });
+    check("p99 as the mean of batches", 23.0259, 19.06, |seed| {
+        let ended = long(seed);
+        mean(ended.chunks_exact(1_000).map(|batch| {
+            let mut stays: Vec<u64> = batch.iter().map(|job| job.ended.0 - job.came.0).collect();
+            stays.sort();
+            units(stays[989])
+        }))
+    });
+}
+
+#[test]
+fn what_arrivals_see_is_no_mean_over_time() {
+    let (_, service) = laws();
+    let draw = |_, s| ((UNIT as f64 / LOAD) as u64, service.draw(s));
+    let samples: Vec<f64> = (0..REPLICATIONS).map(|seed| run(seed, 20_000, &draw).inside).collect();
+    assert_eq!(within(&samples, 2.15418, BAND), Ok(()));
+    check("D/M/1: the mean of what arrivals see", 2.15418, 1.70, |seed| {
+        mean(run(seed, 20_000, &draw).found.iter().map(|found| *found as f64))
+    });
+}
+
+/// The largest distance between the distribution of spans and the exponential one (Kolmogorov, Smirnov).
+fn distance(mut spans: Vec<u64>, mean: f64) -> f64 {
+    spans.sort();
+    let n = spans.len() as f64;
+    let at = |(index, span): (usize, &u64)| {
+        let p = 1.0 - libm::exp(-units(*span) / mean);
+        (p - index as f64 / n).abs().max((p - (index + 1) as f64 / n).abs())
+    };
+    spans.iter().enumerate().map(at).fold(0.0, f64::max)
+}
+
+#[test]
+fn a_coarse_clock_is_noticed_by_the_shape_of_gaps() {
+    // Means hardly move (3.93 and 3.97 in place of 4), so a test of means would say that all is well.
+    let (gap, _) = laws();
+    let mut dice = Stream::new(Seed(1), Purpose::Arrival, 0);
+    let gaps: Vec<u64> = (0..10_000).map(|_| gap.draw(dice.next_u64())).collect();
+    let limit = 2.47 / 100.0; // one in 100 000 is further off, for 10 000 gaps
+    let coarse = |to: u64, up: u64| gaps.iter().map(|gap| (gap + up) / to * to).collect();
+    assert!(distance(gaps.clone(), 1.0 / LOAD) < limit);
+    assert!(distance(coarse(UNIT, UNIT - 1), 1.0 / LOAD) > limit, "rounded up to whole units");
+    assert!(distance(coarse(UNIT / 10, 0), 1.0 / LOAD) > limit, "rounded down to tenths");
+}

@@ -1,0 +1,161 @@
+//! Random lives of stations against a slow reference that keeps what is left of each job and looks at all
+//! of them at every event.
+
+use rehearsal_protocols_common::station::{Discipline, FULL_SPEED, Station, StationConfig};
+use rehearsal_sim::random::{Purpose, Seed, Stream};
+use rehearsal_sim::time::{LocalTime, Span};
+
+/// The reference counts time in parts of a nanosecond so small that what it rounds is nothing.
+const PARTS: u128 = 1 << 48;
+/// Instants closer than this are the same.
+const SAME: u128 = 1 << 20;
+
+/// What happens to a station from outside.
+#[derive(Clone, Copy, Debug)]
+enum Event {
+    Arrive { demand: u64, priority: u8 },
+    Speed(u32),
+}
+
+struct Job {
+    number: usize,
+    left: u128,
+    priority: u8,
+    served: bool,
+}
+
+struct Reference {
+    config: StationConfig,
+    speed: u128,
+    now: u128,
+    /// In the order in which they came.
+    inside: Vec<Job>,
+    ends: Vec<(usize, u64)>,
+}
+
+impl Reference {
+    /// Lets jobs begin while there are servers.
+    fn fill(&mut self) {
+        let discipline = self.config.discipline;
+        let servers = match discipline {
+            Discipline::ProcessorSharing => usize::MAX,
+            _ => self.config.servers as usize,
+        };
+        while self.inside.iter().filter(|job| job.served).count() < servers {
+            let mut waiting = self.inside.iter_mut().filter(|job| !job.served);
+            let next = match discipline {
+                Discipline::Lifo => waiting.next_back(),
+                Discipline::Priority => waiting.min_by_key(|job| job.priority),
+                _ => waiting.next(),
+            };
+            let Some(next) = next else { return };
+            next.served = true;
+        }
+    }
+
+    /// Works until an instant, event by event.
+    fn work_until(&mut self, end: u128) {
+        loop {
+            let end = end.max(self.now);
+            self.fill();
+            let served = self.inside.iter().filter(|job| job.served);
+            let (count, first) = (served.clone().count() as u128, served.map(|job| job.left).min());
+            let busy = count.min(u128::from(self.config.servers));
+            let rate = busy * self.speed;
+            let needed =
+                first.and_then(|left| (left * count * u128::from(FULL_SPEED)).checked_div(rate));
+            let next = needed.map(|needed| self.now + needed).filter(|next| *next <= end + SAME);
+            let until = next.unwrap_or(end);
+            let done = ((until - self.now) * rate)
+                .checked_div(count * u128::from(FULL_SPEED))
+                .unwrap_or(0);
+            for job in self.inside.iter_mut().filter(|job| job.served) {
+                job.left = job.left.saturating_sub(done);
+            }
+            self.now = until;
+            if next.is_none() {
+                return;
+            }
+            let at = u64::try_from((until - SAME.min(until)).div_ceil(PARTS)).unwrap();
+            let ended = self.inside.iter().filter(|job| job.served && job.left < SAME);
+            self.ends.extend(ended.map(|job| (job.number, at)));
+            self.inside.retain(|job| !job.served || job.left >= SAME);
+        }
+    }
+}
+
+/// Runs both; gives back who ended when, by number.
+fn both(config: &StationConfig, life: &[(u64, Event)]) -> [Vec<(usize, u64)>; 2] {
+    let mut station = Station::new(config);
+    let mut reference = Reference {
+        config: config.clone(),
+        speed: u128::from(FULL_SPEED),
+        now: 0,
+        inside: Vec::new(),
+        ends: Vec::new(),
+    };
+    for (number, (now, event)) in life.iter().enumerate() {
+        reference.work_until(u128::from(*now) * PARTS);
+        match *event {
+            Event::Speed(speed) => {
+                station.set_speed(LocalTime(*now), speed);
+                reference.speed = u128::from(speed);
+            }
+            Event::Arrive { demand, priority } => {
+                let room = config.room.map_or(usize::MAX, |room| room as usize);
+                let accepted =
+                    station.arrive(LocalTime(*now), number, Span(demand), priority).is_ok();
+                assert_eq!(accepted, reference.inside.len() < room, "room for {number} at {now}");
+                if accepted {
+                    let left = u128::from(demand) * PARTS;
+                    reference.inside.push(Job { number, left, priority, served: false });
+                }
+            }
+        }
+    }
+    let end = 1 << 40;
+    reference.work_until(end * PARTS);
+    let ended = station.finish(LocalTime(u64::try_from(end).unwrap()));
+    let mut ends = [ended.map(|ended| (ended.job, ended.ended.0)).collect(), reference.ends];
+    ends.iter_mut().for_each(|ends| ends.sort());
+    ends
+}
+
+/// Draws what happens to a station that is busy most of the time.
+fn life(dice: &mut Stream, servers: u32, speeds: bool) -> Vec<(u64, Event)> {
+    let mut now = 0;
+    let mut events = Vec::new();
+    for _ in 0..300 {
+        now += dice.below(200 / u64::from(servers));
+        let event = match dice.below(20) {
+            0 if speeds => Event::Speed([0, 1, 300, 777, 1000, 3000][dice.below(6) as usize]),
+            _ => Event::Arrive { demand: 1 + dice.below(170), priority: dice.below(3) as u8 },
+        };
+        events.push((now, event));
+    }
+    events.push((now, Event::Speed(FULL_SPEED)));
+    events
+}
+
+#[test]
+fn any_life_is_that_of_the_reference() {
+    let mut dice = Stream::new(Seed(7), Purpose::Pick, 0);
+    let disciplines =
+        [Discipline::Fcfs, Discipline::Lifo, Discipline::Priority, Discipline::ProcessorSharing];
+    for case in 0..400 {
+        let discipline = disciplines[case % 4];
+        let servers = 1 + dice.below(4) as u32;
+        let room = (dice.below(3) == 0).then(|| servers + dice.below(6) as u32);
+        let config = StationConfig { servers, discipline, room };
+        let speeds = case % 8 >= 4;
+        let life = life(&mut dice, servers, speeds);
+        let [found, expected] = both(&config, &life);
+        assert_eq!(found.len(), expected.len(), "case {case}: {config:?}");
+        // What can not be split can cost a job that shares a whole nanosecond, and never a second one.
+        let off = u64::from(discipline == Discipline::ProcessorSharing);
+        for (found, expected) in found.into_iter().zip(expected) {
+            let same = found.0 == expected.0 && found.1.abs_diff(expected.1) <= off;
+            assert!(same, "case {case}, {config:?}: {found:?} and not {expected:?}");
+        }
+    }
+}

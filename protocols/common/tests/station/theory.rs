@@ -1,0 +1,248 @@
+//! Long runs of stations against the closed forms of queueing theory, driven directly. The unit of time is
+//! a mean service.
+
+use rehearsal_protocols_common::station::{Books, Discipline, Ended, Station, StationConfig};
+use rehearsal_sim::law::{Law, Part, Sampler};
+use rehearsal_sim::random::{Chance, Purpose, Seed, Stream};
+use rehearsal_sim::time::{LocalTime, Span};
+
+use rehearsal_test_support::statistics::{REPLICATIONS, within};
+
+/// The unit of time, in nanoseconds.
+pub(crate) const UNIT: u64 = 1_000_000;
+
+/// A span in units.
+pub(crate) fn units(nanos: u64) -> f64 {
+    nanos as f64 / UNIT as f64
+}
+
+fn span(units: f64) -> Span {
+    Span((units * UNIT as f64).round() as u64)
+}
+
+pub(crate) fn exponential(mean: f64) -> Law {
+    Law::Exponential { mean: span(mean) }
+}
+
+fn mixture(parts: [(f64, Law); 2]) -> Law {
+    let part = |(share, law)| Part { share: Chance::from_f64(share).unwrap(), law };
+    Law::Mixture(parts.map(part).into())
+}
+
+/// Two exponential laws with balanced means: mean 1, and a variance `scv` times as large.
+fn hyperexponential(scv: f64) -> Law {
+    let p = (1.0 + ((scv - 1.0) / (scv + 1.0)).sqrt()) / 2.0;
+    mixture([(p, exponential(0.5 / p)), (1.0 - p, exponential(0.5 / (1.0 - p)))])
+}
+
+/// A number, and whether the job is less urgent.
+type Job = (u64, bool);
+
+/// One run of one station.
+struct Run {
+    config: StationConfig,
+    gap: Sampler,
+    service: Sampler,
+    jobs: u64,
+}
+
+impl Run {
+    /// Poisson arrivals that keep each server busy for `load` of the time, were there room for all.
+    fn new(config: StationConfig, load: f64, service: &Law, jobs: u64) -> Run {
+        let gap = exponential(1.0 / (load * f64::from(config.servers)));
+        Run { config, gap: gap.compile(), service: service.compile(), jobs }
+    }
+
+    /// Shows each job that is done: its number, and whether it was of the less urgent half. Gives back the
+    /// books at the last arrival, and when that was.
+    fn drive(&self, seed: u64, mut show: impl FnMut(&Ended<Job>)) -> (Books, u64) {
+        let stream = |purpose| Stream::new(Seed(seed), purpose, 0);
+        let (mut gaps, mut services) = (stream(Purpose::Arrival), stream(Purpose::Processor));
+        let mut classes = stream(Purpose::Mix);
+        let mut station = Station::new(&self.config);
+        let mut now = 0;
+        for number in 0..self.jobs {
+            now += self.gap.draw(gaps.next_u64());
+            let demand = Span(self.service.draw(services.next_u64()));
+            station.finish(LocalTime(now)).for_each(|ended| show(&ended));
+            // Who is turned away is counted in the books.
+            let patient = classes.below(2) == 1;
+            let _ = station.arrive(LocalTime(now), (number, patient), demand, u8::from(patient));
+        }
+        (station.books(LocalTime(now)).clone(), now)
+    }
+
+    fn mean(&self, seed: u64, of: impl Fn(&Ended<Job>) -> Option<f64>) -> f64 {
+        let (mut sum, mut count) = (0.0, 0);
+        self.drive(seed, |ended| {
+            if let Some(value) = of(ended) {
+                (sum, count) = (sum + value, count + 1);
+            }
+        });
+        sum / f64::from(count)
+    }
+}
+
+/// How long a job waited for its service to begin.
+fn wait(ended: &Ended<Job>) -> f64 {
+    units(ended.began.0 - ended.came.0)
+}
+
+/// How long a job was inside.
+fn stay(ended: &Ended<Job>) -> f64 {
+    units(ended.ended.0 - ended.came.0)
+}
+
+#[track_caller]
+fn check(what: &str, expected: f64, d: f64, measure: impl Fn(u64) -> f64) {
+    let samples: Vec<f64> = (0..REPLICATIONS).map(measure).collect();
+    if let Err(why) = within(&samples, expected, d) {
+        panic!("{what}: {why}");
+    }
+}
+
+fn servers(servers: u32) -> StationConfig {
+    StationConfig { servers, ..StationConfig::default() }
+}
+
+fn discipline(discipline: Discipline) -> StationConfig {
+    StationConfig { discipline, ..StationConfig::default() }
+}
+
+#[test]
+fn q1_one_server_with_exponential_services() {
+    let run = Run::new(servers(1), 0.5, &exponential(1.0), 40_000);
+    check("M/M/1 .5: W", 2.0, 0.03, |seed| run.mean(seed, |ended| Some(stay(ended))));
+    let inside = |run: &Run, seed| {
+        let (books, time) = run.drive(seed, |_| {});
+        books.inside as f64 / time as f64
+    };
+    check("M/M/1 .5: L", 1.0, 0.03, |seed| inside(&run, seed));
+    // The stay is exponential with mean 1 / (1 - load): 1 % are longer than 9.21034.
+    let long = |ended: &Ended<Job>| Some(f64::from(u8::from(stay(ended) > 9.21034)));
+    check("M/M/1 .5: P(T > p99)", 0.01, 0.2, |seed| run.mean(seed, long));
+    let run = Run::new(servers(1), 0.8, &exponential(1.0), 120_000);
+    check("M/M/1 .8: Wq", 4.0, 0.05, |seed| run.mean(seed, |ended| Some(wait(ended))));
+}
+
+#[test]
+fn q2_equal_services_halve_the_wait() {
+    let run = |load, jobs| Run::new(servers(1), load, &Law::Constant(span(1.0)), jobs);
+    for (load, expected, jobs) in [(0.5, 0.5, 20_000), (0.8, 2.0, 60_000)] {
+        let run = run(load, jobs);
+        check("M/D/1: Wq", expected, 0.05, |seed| run.mean(seed, |ended| Some(wait(ended))));
+    }
+    let run = run(0.3, 40_000);
+    let short = |ended: &Ended<Job>| Some(f64::from(u8::from(wait(ended) <= 1.0)));
+    check("M/D/1 .3: P(W <= 1)", 0.944901, 0.005, |seed| run.mean(seed, short));
+}
+
+#[test]
+fn q3_the_variance_of_services_decides_the_wait() {
+    // Pollaczek and Khinchine: load (1 + scv) / (2 (1 - load)).
+    let lognormal = Law::Lognormal { median: span(0.606_531), p99: span(6.210_7) };
+    let uniform = Law::Uniform { from: Span(0), to: span(2.0) };
+    for (what, law, expected, jobs) in [
+        ("M/U(0,2)/1", uniform, 1.55556, 30_000),
+        ("M/LogNormal(1)/1", lognormal, 3.17133, 100_000),
+        ("M/H2/1, scv 4", hyperexponential(4.0), 5.83333, 100_000),
+    ] {
+        let run = Run::new(servers(1), 0.7, &law, jobs);
+        check(what, expected, 0.07, |seed| run.mean(seed, |ended| Some(wait(ended))));
+    }
+}
+
+#[test]
+fn q4_several_servers_wait_as_erlang_c_says() {
+    for (count, load, p_wait, expected) in
+        [(2, 0.8, 0.711111, 1.77778), (4, 0.7, 0.428654, 0.357212)]
+    {
+        let run = Run::new(servers(count), load, &exponential(1.0), 40_000);
+        check("M/M/c: Wq", expected, 0.06, |seed| run.mean(seed, |ended| Some(wait(ended))));
+        let waits = |ended: &Ended<Job>| Some(f64::from(u8::from(ended.began > ended.came)));
+        check("M/M/c: P(wait)", p_wait, 0.03, |seed| run.mean(seed, waits));
+    }
+}
+
+/// The part of the jobs that found no room.
+fn loss(run: &Run, seed: u64) -> f64 {
+    let (books, _) = run.drive(seed, |_| {});
+    books.refused as f64 / run.jobs as f64
+}
+
+#[test]
+fn q5_without_a_queue_the_loss_is_erlang_b_for_any_law() {
+    for (count, expected) in [(1, 0.5), (5, 0.284868), (10, 0.214582)] {
+        let config = StationConfig { room: Some(count), ..servers(count) };
+        for law in [exponential(1.0), Law::Constant(span(1.0))] {
+            let run = Run::new(config.clone(), 1.0, &law, 20_000);
+            check("M/G/c/c: loss", expected, 0.02, |seed| loss(&run, seed));
+        }
+    }
+}
+
+#[test]
+fn q6_a_finite_room_turns_away_as_many() {
+    for (load, room, expected) in
+        [(0.8, 5, 0.0888195), (1.0, 10, 0.0909091), (1.2, 10, 0.192586), (2.0, 5, 0.507937)]
+    {
+        let config = StationConfig { room: Some(room), ..servers(1) };
+        let run = Run::new(config, load, &exponential(1.0), 40_000);
+        check("M/M/1/K: loss", expected, 0.05, |seed| loss(&run, seed));
+    }
+}
+
+#[test]
+fn q7_who_shares_is_slowed_down_by_the_load_alone() {
+    // One job in ten is eleven times as long as the others.
+    let law = mixture([(0.9, Law::Constant(span(0.5))), (0.1, Law::Constant(span(5.5)))]);
+    let run = Run::new(discipline(Discipline::ProcessorSharing), 0.7, &law, 40_000);
+    check("M/G/1-PS: W", 1.0 / 0.3, 0.05, |seed| run.mean(seed, |ended| Some(stay(ended))));
+    // A job of size x takes x / (1 - load): tell the sizes by drawing them again.
+    let stay_of_long = |seed| {
+        let mut services = Stream::new(Seed(seed), Purpose::Processor, 0);
+        let sizes: Vec<u64> =
+            (0..run.jobs).map(|_| run.service.draw(services.next_u64())).collect();
+        run.mean(seed, |ended| (sizes[ended.job.0 as usize] > UNIT).then(|| stay(ended)))
+    };
+    check("M/G/1-PS: W of size 5.5", 5.5 / 0.3, 0.05, stay_of_long);
+}
+
+/// Jobs take turns among `n` stations; gives back how long the mean job was inside.
+fn round_robin(seed: u64, n: usize, load: f64, jobs: usize) -> f64 {
+    let (gap, service) =
+        (exponential(1.0 / (load * n as f64)).compile(), exponential(1.0).compile());
+    let stream = |purpose| Stream::new(Seed(seed), purpose, 0);
+    let (mut gaps, mut services) = (stream(Purpose::Arrival), stream(Purpose::Processor));
+    let mut stations = vec![Station::new(&servers(1)); n];
+    let (mut now, mut sum, mut count) = (0, 0.0, 0);
+    for job in 0..jobs {
+        now += gap.draw(gaps.next_u64());
+        let station = &mut stations[job % n];
+        for ended in station.finish(LocalTime(now)) {
+            (sum, count) = (sum + stay(&ended), count + 1);
+        }
+        let demand = Span(service.draw(services.next_u64()));
+        station.arrive(LocalTime(now), (job as u64, false), demand, 0).unwrap();
+    }
+    sum / f64::from(count)
+}
+
+#[test]
+fn q10_taking_turns_is_better_than_chance() {
+    for (n, expected) in [(2, 3.84398), (10, 2.92227)] {
+        check("E_n/M/1 .8: W", expected, 0.05, |seed| round_robin(seed, n, 0.8, 50_000));
+    }
+}
+
+#[test]
+fn q12_the_urgent_wait_less_and_the_others_more() {
+    let run = Run::new(discipline(Discipline::Priority), 0.7, &exponential(1.0), 60_000);
+    for (patient, expected) in [(false, 1.07692), (true, 3.58974)] {
+        let wait_of_class = |ended: &Ended<Job>| (ended.job.1 == patient).then(|| wait(ended));
+        check("Cobham .7: Wq", expected, 0.06, |seed| run.mean(seed, wait_of_class));
+    }
+    // Who is next changes nothing in the mean, where the size of a job is not known.
+    let run = Run::new(discipline(Discipline::Lifo), 0.7, &exponential(1.0), 60_000);
+    check("M/M/1-LIFO .7: Wq", 2.33333, 0.05, |seed| run.mean(seed, |ended| Some(wait(ended))));
+}

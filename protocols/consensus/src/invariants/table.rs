@@ -1,0 +1,98 @@
+//! What observers remember by number, of a slot or a digest.
+//!
+//! A hash table: it answers in constant time however long a run is. Nothing walks through it, so its
+//! order reaches nobody.
+
+/// Values by number.
+#[derive(Clone, Debug)]
+pub(crate) struct Table<V> {
+    /// As many places as a power of two. A number is at the first place from where it belongs that was
+    /// free; at least a quarter of the places is.
+    places: Vec<Option<(u64, V)>>,
+    count: usize,
+}
+
+impl<V> Default for Table<V> {
+    fn default() -> Table<V> {
+        Table { places: Vec::new(), count: 0 }
+    }
+}
+
+impl<V> Table<V> {
+    /// The place of a number, or the free one that it would take. There must be places.
+    fn place(&self, key: u64) -> usize {
+        let last = self.places.len() - 1;
+        // Fibonacci hashing (Knuth, The Art of Computer Programming 3, section 6.4): neighbours part, and
+        // the upper bits depend on all.
+        let spread = key.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32;
+        let mut place = usize::try_from(spread).expect("32 bits") & last;
+        while self.places[place].as_ref().is_some_and(|(other, _)| *other != key) {
+            place = (place + 1) & last;
+        }
+        place
+    }
+
+    /// What is remembered of a number.
+    pub(crate) fn get(&self, key: u64) -> Option<&V> {
+        if self.places.is_empty() {
+            return None;
+        }
+        self.places[self.place(key)].as_ref().map(|(_, value)| value)
+    }
+
+    /// What is remembered of a number, from now on at least this.
+    pub(crate) fn entry(&mut self, key: u64, new: impl FnOnce() -> V) -> &mut V {
+        if self.count * 4 >= self.places.len() * 3 {
+            self.grow();
+        }
+        let place = self.place(key);
+        let place = &mut self.places[place];
+        if place.is_none() {
+            self.count += 1;
+        }
+        let (_, value) = place.get_or_insert_with(|| (key, new()));
+        value
+    }
+
+    /// Remembers a number. True where it is new.
+    pub(crate) fn insert(&mut self, key: u64, value: V) -> bool {
+        let before = self.count;
+        self.entry(key, || value);
+        self.count > before
+    }
+
+    #[cold]
+    fn grow(&mut self) {
+        let more = (self.places.len() * 2).max(16);
+        let mut before = std::mem::take(&mut self.places);
+        self.places.resize_with(more, || None);
+        for (key, value) in before.drain(..).flatten() {
+            let place = self.place(key);
+            self.places[place] = Some((key, value));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+    use rehearsal_protocols_common::digest;
+
+    #[test]
+    fn it_remembers_what_a_tree_does() {
+        let (mut table, mut tree) = (Table::default(), BTreeMap::new());
+        assert_eq!(table.get(0), None);
+        let numbers = (0..2_000).map(|n| if n % 2 == 0 { n / 4 } else { digest::of(&[n % 300]) });
+        for (value, key) in (0_u64..).zip(numbers) {
+            assert_eq!(table.insert(key, value), !tree.contains_key(&key));
+            tree.entry(key).or_insert(value);
+            *table.entry(key, || 0) += 1;
+            *tree.get_mut(&key).unwrap() += 1;
+        }
+        assert_eq!(table.count, tree.len());
+        assert!(tree.iter().all(|(key, value)| table.get(*key) == Some(value)));
+        assert!((0..999).all(|n| tree.contains_key(&n) == table.get(n).is_some()));
+    }
+}

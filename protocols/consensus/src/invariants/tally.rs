@@ -1,0 +1,112 @@
+//! A ghost that counts acceptances: it knows what is chosen from the moment at which it is, whoever may
+//! find out later.
+
+use rehearsal_sim::invariant::{Ghost, Note};
+use rehearsal_sim::protocol::NodeId;
+
+use super::table::Table;
+use rehearsal_protocols_common::ballot::Ballot;
+use rehearsal_protocols_common::events::consensus::Event;
+
+/// What is known of every slot.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Tally {
+    slots: Table<Slot>,
+    /// The proposal that the last event made chosen: slot, ballot and value.
+    pub(super) news: Option<(u64, Ballot, u64)>,
+}
+
+/// What is known of one slot.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Slot {
+    /// In the order in which they were made; seldom more than one.
+    pub(super) proposals: Vec<Proposal>,
+    /// The first choice: its ballot and value.
+    chosen: Option<(Ballot, u64)>,
+}
+
+/// A proposal, as observers see it.
+#[derive(Clone, Debug)]
+pub(super) struct Proposal {
+    pub(super) ballot: Ballot,
+    pub(super) value: u64,
+    /// How many acceptances make it chosen.
+    quorum: u32,
+    acceptors: Acceptors,
+}
+
+/// Who accepted a proposal: a bit each, and a list of those whose numbers are too high for that.
+#[derive(Clone, Debug, Default)]
+struct Acceptors {
+    low: u64,
+    high: Vec<NodeId>,
+}
+
+impl Acceptors {
+    /// True where the node was none yet.
+    fn insert(&mut self, node: NodeId) -> bool {
+        if node.0 < u64::BITS {
+            let bit = 1 << node.0;
+            let is_new = self.low & bit == 0;
+            self.low |= bit;
+            return is_new;
+        }
+        let place = self.high.binary_search(&node);
+        place.map_err(|place| self.high.insert(place, node)).is_err()
+    }
+
+    fn count(&self) -> u64 {
+        u64::from(self.low.count_ones()) + self.high.len() as u64
+    }
+}
+
+impl Slot {
+    fn proposal(&mut self, ballot: Ballot, value: u64) -> Option<&mut Proposal> {
+        self.proposals.iter_mut().find(|one| (one.ballot, one.value) == (ballot, value))
+    }
+}
+
+impl Ghost<Event> for Tally {
+    fn read(&mut self, note: &Note<'_, Event>) {
+        self.news = self.follow(note);
+    }
+}
+
+impl Tally {
+    fn follow(&mut self, note: &Note<'_, Event>) -> Option<(u64, Ballot, u64)> {
+        match *note.event {
+            Event::Proposed { slot, ballot, value, quorum } => {
+                let known = self.slots.entry(slot, Slot::default);
+                match known.proposal(ballot, value) {
+                    Some(proposal) => proposal.quorum = quorum,
+                    None => {
+                        let acceptors = Acceptors::default();
+                        known.proposals.push(Proposal { ballot, value, quorum, acceptors });
+                    }
+                }
+                None
+            }
+            Event::Accepted { slot, ballot, value } | Event::Kept { slot, ballot, value } => {
+                let known = self.slots.entry(slot, Slot::default);
+                // Whoever accepts what nobody proposed is another property's affair.
+                let proposal = known.proposal(ballot, value)?;
+                let is_new = proposal.acceptors.insert(note.node);
+                let is_chosen = is_new && proposal.acceptors.count() == u64::from(proposal.quorum);
+                if is_chosen && known.chosen.is_none() {
+                    known.chosen = Some((ballot, value));
+                }
+                is_chosen.then_some((slot, ballot, value))
+            }
+            _ => None,
+        }
+    }
+
+    pub(super) fn slot(&self, slot: u64) -> Option<&Slot> {
+        self.slots.get(slot)
+    }
+
+    /// What was chosen in a slot.
+    pub(super) fn chosen(&self, slot: u64) -> Option<(Ballot, u64)> {
+        self.slots.get(slot)?.chosen
+    }
+}

@@ -1,0 +1,6 @@
+//! Runs each protocol in the engine: without faults, with faults, and with its planted bugs.
+
+mod multi_paxos;
+mod naive_broadcast;
+mod paxos;
+mod raft;

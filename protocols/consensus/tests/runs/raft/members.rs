@@ -1,0 +1,132 @@
+//! Snapshots and changes of the voters, by hand and at random.
+
+use rehearsal_sim::plan::{Fault, Plan, PlannedFault, Target};
+use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::random::{Purpose, Seed, Stream};
+use rehearsal_sim::record::Judgement;
+use serde_json::{Value, json};
+
+use super::{raft, run};
+use rehearsal_protocols_testing::{fault, plan};
+
+/// Servers crash, are cut off and stand still, while snapshots are taken and voters come and go.
+fn leader_faults(seed: u64, config: &Value) -> Plan {
+    let mut draws = Stream::new(Seed(seed), Purpose::Pick, 7);
+    let faults: Vec<PlannedFault> = (0..14)
+        .map(|_| {
+            let (at, lasts) = (1_500 + draws.below(11_000), 20 + draws.below(1_500));
+            let target = match draws.below(4) {
+                0 => Target::Leader,
+                1 => Target::Minority,
+                _ => Target::Nodes(vec![NodeId(u32::try_from(draws.below(5)).unwrap())]),
+            };
+            let kind = match draws.below(3) {
+                0 => Fault::Crash(target),
+                1 => Fault::Pause(target),
+                _ => Fault::Partition(vec![vec![target], vec![Target::Others]]),
+            };
+            fault(at, lasts, kind)
+        })
+        .collect();
+    let mut plan = plan(raft(), &[5, 3], faults);
+    plan.config = (raft().configure)(config).unwrap();
+    plan
+}
+
+/// Runs many bad days, and gives back the sums of their metrics.
+fn sums(seeds: std::ops::Range<u64>, config: impl Fn(u64) -> Value) -> impl Fn(&str) -> i64 {
+    let mut sums = std::collections::BTreeMap::new();
+    for seed in seeds {
+        let head = run(&leader_faults(seed, &config(seed)), seed).head;
+        // A run may end before it shows that the last operation will be answered.
+        assert_ne!(head.verdict, Judgement::Fail, "seed {seed}: {head:#?}");
+        for (name, value) in &head.metrics {
+            *sums.entry(name.to_string()).or_insert(0) += value;
+        }
+    }
+    println!("{sums:?}");
+    move |name| sums.get(name).copied().unwrap_or(0)
+}
+
+#[test]
+fn snapshots_lose_nothing() {
+    let sum = sums(
+        0..40,
+        |seed| json!({ "snapshot_after": 1 + seed * 7 % 90, "snapshot_tail": 0, "snapshot_chunk": 40 + seed * 97 % 3_000 }),
+    );
+    let reached = ["snapshots_taken", "snapshots_installed", "chunks_lost", "transfer_overtaken"];
+    for name in reached {
+        assert!(sum(name) > 0, "{name}");
+    }
+    assert!(sum("snapshots_installed") > 100);
+}
+
+/// Every half second other voters.
+fn changes(seed: u64) -> Value {
+    let mut draws = Stream::new(Seed(seed), Purpose::Pick, 8);
+    let step = |n: u64| {
+        let names = (1..=5).filter(|_| draws.below(2) == 1).map(|n| format!("n{n}"));
+        let mut names: Vec<String> = names.collect();
+        if names.is_empty() {
+            names.push("n3".to_owned());
+        }
+        json!({ "at": format!("{}ms", 1_000 + n * 500), "members": names })
+    };
+    let plan: Vec<Value> = (0..25).map(step).chain([all_at("15s")]).collect();
+    let membership = ["joint", "single-server"][usize::from(seed % 2 == 1)];
+    json!({
+        "plan": plan,
+        "membership": membership,
+        "initial_members": 1 + seed % 5,
+        "snapshot_after": 10 + seed % 50,
+        "snapshot_tail": seed % 3 * 10,
+    })
+}
+
+fn all_at(at: &str) -> Value {
+    json!({ "at": at, "members": ["n1", "n2", "n3", "n4", "n5"] })
+}
+
+#[test]
+fn voters_come_and_go() {
+    let sum = sums(0..60, changes);
+    for name in ["change_held_back", "leader_removed", "snapshots_installed"] {
+        assert!(sum(name) > 0, "{name}");
+    }
+    assert!(sum("configurations_appended") > 600);
+}
+
+/// Who is no voter any more hears of no new leader. Would such servers go on naming the last one they
+/// knew, clients would go round between them for ever.
+#[test]
+fn who_was_removed_sends_nobody_in_circles() {
+    let mut plan = plan(raft(), &[5, 3], Vec::new());
+    for membership in ["joint", "single-server"] {
+        let steps = json!([
+            { "at": "2s", "members": ["n2", "n3", "n5"] },
+            { "at": "2400ms", "members": ["n3"] },
+        ]);
+        let config = json!({ "plan": steps, "membership": membership, "leader_stickiness": true });
+        plan.config = (raft().configure)(&config).unwrap();
+        for seed in 0..10 {
+            let head = run(&plan, seed).head;
+            assert_eq!(head.verdict, Judgement::Pass, "{membership}, seed {seed}: {head:#?}");
+        }
+    }
+}
+
+/// A follower that missed a few entries gets these, whatever snapshots were taken meanwhile.
+#[test]
+fn a_tail_behind_the_snapshot_saves_snapshots() {
+    let cut = || Fault::Partition(vec![vec![Target::Nodes(vec![NodeId(4)])], vec![Target::Others]]);
+    let faults = (0..10).map(|n| fault(3_000 + n * 1_000, 100, cut())).collect();
+    let mut plan = plan(raft(), &[5, 3], faults);
+    let sent = |tail: u32, plan: &mut Plan| {
+        let config = json!({ "snapshot_after": 100, "snapshot_tail": tail });
+        plan.config = (raft().configure)(&config).unwrap();
+        let heads = (0..5).map(|seed| run(plan, seed).head);
+        heads.map(|head| head.metrics.get("snapshots_sent").copied().unwrap_or(0)).sum::<i64>()
+    };
+    assert!(sent(0, &mut plan) >= 5);
+    assert_eq!(sent(50, &mut plan), 0);
+}

@@ -1,0 +1,10 @@
+//! This family's catalog entries. They are statics so that the engine is compiled here only.
+
+use rehearsal_sim::catalog::Entry;
+
+/// The `lock` protocol.
+pub static LOCK: Entry = Entry::of::<crate::lock::Lock>();
+/// The `bank` protocol.
+pub static BANK: Entry = Entry::of::<crate::bank::Bank>();
+/// The `controller` protocol.
+pub static CONTROLLER: Entry = Entry::of::<crate::controller::Controller>();

@@ -1,0 +1,22 @@
+//! Bank in the real engine, with and without its bugs.
+
+use rehearsal_sim::catalog::Entry;
+use serde_json::json;
+
+use rehearsal_protocols_testing::{finds, holds_under_faults};
+
+fn entry() -> &'static Entry {
+    &rehearsal_protocols_coordination::entries::BANK
+}
+
+#[test]
+fn it_holds_under_faults() {
+    holds_under_faults(entry(), &[3, 4], &json!({ "timeout": "30ms" }));
+}
+
+#[test]
+fn its_bugs_are_found_under_faults() {
+    for bug in ["credit-before-debit", "credited-twice", "audit-reads-once"] {
+        finds(entry(), &[3, 4], &json!({ "timeout": "30ms" }), bug);
+    }
+}

@@ -1,0 +1,22 @@
+//! Lock in the real engine, with and without its bugs.
+
+use rehearsal_sim::catalog::Entry;
+use serde_json::json;
+
+use rehearsal_protocols_testing::{finds, holds_under_faults};
+
+fn entry() -> &'static Entry {
+    &rehearsal_protocols_coordination::entries::LOCK
+}
+
+#[test]
+fn it_holds_under_faults() {
+    holds_under_faults(entry(), &[1, 1, 4], &json!({ "timeout": "30ms", "lease": "200ms" }));
+}
+
+#[test]
+fn its_bugs_are_found_under_faults() {
+    for bug in ["token-not-checked", "unlocks-successor", "token-forgotten", "lease-forgotten"] {
+        finds(entry(), &[1, 1, 4], &json!({ "timeout": "30ms", "lease": "200ms" }), bug);
+    }
+}

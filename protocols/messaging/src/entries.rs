@@ -1,0 +1,6 @@
+//! This family's catalog entries. They are statics so that the engine is compiled here only.
+
+use rehearsal_sim::catalog::Entry;
+
+/// The `work-queue` protocol.
+pub static WORK_QUEUE: Entry = Entry::of::<crate::work_queue::WorkQueue>();

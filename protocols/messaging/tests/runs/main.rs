@@ -1,0 +1,3 @@
+//! Runs each protocol in the engine: without faults, with faults, and with its planted bugs.
+
+mod work_queue;

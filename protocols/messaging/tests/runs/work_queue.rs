@@ -1,0 +1,23 @@
+//! WorkQueue in the real engine, with and without its bugs.
+
+use rehearsal_sim::catalog::Entry;
+use serde_json::json;
+
+use rehearsal_protocols_testing::{finds, holds_under_faults};
+
+fn entry() -> &'static Entry {
+    &rehearsal_protocols_messaging::entries::WORK_QUEUE
+}
+
+#[test]
+fn it_holds_under_faults() {
+    holds_under_faults(entry(), &[2, 3], &json!({ "timeout": "30ms" }));
+}
+
+#[test]
+fn its_bugs_are_found_under_faults() {
+    for bug in ["retry-served-twice", "answer-before-sync", "take-not-logged", "restored-backwards"]
+    {
+        finds(entry(), &[2, 3], &json!({ "timeout": "30ms" }), bug);
+    }
+}

@@ -1,0 +1,9 @@
+//! Replicated storage for rehearsal: primary-backup, chain replication and ABD.
+
+pub mod counter;
+pub mod primary_backup;
+pub mod shared_set;
+
+// An entry instantiates the engine, which unit tests do not need.
+#[cfg(not(test))]
+pub mod entries;

@@ -1,0 +1,22 @@
+//! Counter in the real engine, with and without its bugs.
+
+use rehearsal_sim::catalog::Entry;
+use serde_json::json;
+
+use rehearsal_protocols_testing::{finds, holds_under_faults};
+
+fn entry() -> &'static Entry {
+    &rehearsal_protocols_storage::entries::COUNTER
+}
+
+#[test]
+fn it_holds_under_faults() {
+    holds_under_faults(entry(), &[3, 4], &json!({ "timeout": "30ms" }));
+}
+
+#[test]
+fn its_bugs_are_found_under_faults() {
+    for bug in ["retry-counted-twice", "reads-anywhere", "head-answers", "passed-on-before-sync"] {
+        finds(entry(), &[3, 4], &json!({ "timeout": "30ms" }), bug);
+    }
+}

@@ -1,0 +1,42 @@
+//! Primary and backup in the real engine: a crash is survived, a cut link is not.
+
+use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::plan::{Fault, PlannedFault, Target, Watch};
+use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::random::Chance;
+use rehearsal_sim::record::Record;
+use rehearsal_sim::time::{SimTime, Span};
+
+use rehearsal_protocols_testing::plan;
+
+fn entry() -> &'static Entry {
+    &rehearsal_protocols_storage::entries::PRIMARY_BACKUP
+}
+
+fn run(fault: Fault) -> Record {
+    let at = SimTime::ZERO + Span::secs(5);
+    let fault = PlannedFault::once(at, Some(Span::secs(2)), fault);
+    let mut plan = plan(entry(), &[2, 3], vec![fault]);
+    plan.network.loss = Chance::from_f64(0.0).unwrap();
+    (entry().run)(&plan, 1, &Watch::QUIET)
+}
+
+fn violated(record: &Record) -> Vec<&str> {
+    record.head.violations.iter().map(|violation| violation.property.as_str()).collect()
+}
+
+#[test]
+fn the_backup_takes_over_when_the_primary_crashes() {
+    let record = run(Fault::Crash(Target::Nodes(vec![NodeId(0)])));
+    // What comes back with less than the others is not made equal again, which is another flaw; up to
+    // there nothing is lost.
+    assert!(record.head.metrics["takeovers"] >= 1, "{:?}", record.head.metrics);
+    assert!(record.head.operations.ok > 500, "{:?}", record.head.operations);
+}
+
+#[test]
+fn two_primaries_apply_different_operations() {
+    let sides = vec![vec![Target::Nodes(vec![NodeId(0)])], vec![Target::Nodes(vec![NodeId(1)])]];
+    let record = run(Fault::Partition(sides));
+    assert_eq!(violated(&record), ["state_machine_safety"]);
+}

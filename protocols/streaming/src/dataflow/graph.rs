@@ -1,0 +1,575 @@
+//! The job as tasks and channels: what a scenario's operators come to.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use petgraph::algo::toposort;
+use petgraph::graph::{DiGraph, NodeIndex};
+use rehearsal_sim::law::{KeySampler, Sampler};
+use rehearsal_sim::time::Span;
+
+use super::job::{Operator, Sink, Source};
+use super::tells::Tells;
+use crate::windowing::Rules;
+use rehearsal_protocols_common::hashing::functions::murmur3_32;
+
+/// A job, ready to be deployed: operators in an order in which nobody stands before his sources.
+#[derive(Clone, Debug)]
+pub struct Graph {
+    /// The operators.
+    pub operators: Vec<Step>,
+    /// The tasks, operator by operator.
+    pub tasks: Vec<Task>,
+    /// The channels between tasks, and from sinks to the world outside.
+    pub channels: Vec<Channel>,
+    /// How many parts there are between which no record flows.
+    pub regions: usize,
+}
+
+/// An operator.
+#[derive(Clone, Debug)]
+pub struct Step {
+    /// Its name.
+    pub name: Arc<str>,
+    /// What it does.
+    pub action: Action,
+    /// How long a task works on a record.
+    pub cost: Span,
+    /// The operators before it, as places in the list, and whether it gets what is late for their windows.
+    pub from: Vec<(usize, bool)>,
+    /// How many tasks do it.
+    pub parallelism: usize,
+    /// Into how many groups keys fall.
+    pub groups: u32,
+    /// What can be said of its results.
+    pub tells: Tells,
+    /// Of a sink: what it has to have given in the end.
+    pub rows: Option<Vec<String>>,
+}
+
+/// What an operator does.
+#[derive(Clone, Debug)]
+pub enum Action {
+    /// Reads a log.
+    Source(Box<Log>),
+    /// Makes several records of one.
+    Split(u64),
+    /// Lets some pass.
+    Filter(u64),
+    /// Makes several keys of one.
+    Spread(u64),
+    /// Makes one key of several.
+    Gather(u64),
+    /// Adds up by key.
+    Sum,
+    /// Adds up by key and window.
+    Window(Rules),
+    /// Joins two streams within windows.
+    Join(Rules),
+    /// Joins a stream with a table.
+    JoinTable,
+    /// Adds up by key until nothing comes for a while.
+    Silence(Span),
+    /// Gives away.
+    Sink(Sink),
+}
+
+/// A log that sources read.
+#[derive(Clone, Debug)]
+pub struct Log {
+    /// As the scenario has it.
+    pub source: Source,
+    /// Its keys.
+    pub keys: KeySampler,
+    /// How long before it was written a record happened.
+    pub delay: Sampler,
+    /// Into how many parts it is cut.
+    pub partitions: u64,
+}
+
+impl Action {
+    /// Whether a clock closes its windows.
+    pub fn has_clock(&self) -> bool {
+        matches!(self, Action::Window(rules) if rules.has_clock())
+    }
+
+    /// Whether records can be too late for it.
+    fn has_late(&self) -> bool {
+        matches!(self, Action::Window(_)) && !self.has_clock()
+    }
+
+    /// Whether all records of a key have to come to one task: it holds a state for each key, or overwrites.
+    pub fn is_keyed(&self) -> bool {
+        use Action::{Join, JoinTable, Silence, Sum, Window};
+        matches!(
+            self,
+            Sum | Window(_) | Join(_) | JoinTable | Silence(_) | Action::Sink(Sink::Idempotent)
+        )
+    }
+}
+
+/// A task: one of those that do an operator's work.
+#[derive(Clone, Debug)]
+pub struct Task {
+    /// The operator.
+    pub operator: usize,
+    /// Which of its tasks.
+    pub part: usize,
+    /// The tasks that are connected with it, directly or not, have the same region.
+    pub region: usize,
+    /// The channels it hears.
+    pub inputs: Vec<usize>,
+    /// The channels it feeds, one list for each operator behind it.
+    pub outputs: Vec<Output>,
+}
+
+/// The channels from a task to all tasks of another operator.
+#[derive(Clone, Debug)]
+pub struct Output {
+    /// Into how many groups keys fall that say which of them a record takes; without, records take turns.
+    pub groups: Option<u32>,
+    /// Whether it has what was too late for the operator's windows, and not the results.
+    pub is_late: bool,
+    /// The channels, in the order of the tasks behind them.
+    pub channels: Vec<usize>,
+}
+
+/// A channel.
+#[derive(Clone, Copy, Debug)]
+pub struct Channel {
+    /// The task that feeds it.
+    pub from: usize,
+    /// The task that hears it; none is the world outside.
+    pub to: Option<usize>,
+    /// Which of that task's `from` it comes from.
+    pub port: usize,
+}
+
+/// The group of a key, as Flink assigns it (`KeyGroupRangeAssignment.assignToKeyGroup`): murmur3 of the hash
+/// code that Java gives the number.
+#[must_use]
+pub fn group_of(key: u64, groups: u32) -> u32 {
+    let [low, high] = [key, key >> 32].map(|half| u32::try_from(half & 0xffff_ffff).unwrap_or(0));
+    group_of_code(low ^ high, groups)
+}
+
+fn group_of_code(code: u32, groups: u32) -> u32 {
+    let hash = murmur3_32(&code.to_le_bytes(), 0).cast_signed();
+    // The one number without a positive twin counts as zero there.
+    hash.checked_abs().unwrap_or(0).cast_unsigned() % groups
+}
+
+/// Which of so many tasks has a group (`computeOperatorIndexForKeyGroup`).
+#[must_use]
+pub fn task_of(group: u32, groups: u32, parallelism: usize) -> usize {
+    group as usize * parallelism / groups as usize
+}
+
+/// Into how many groups keys fall where nobody says (`computeDefaultMaxParallelism`).
+#[must_use]
+pub fn default_groups(parallelism: u32) -> u32 {
+    (parallelism + parallelism / 2).next_power_of_two().clamp(128, 1 << 15)
+}
+
+/// Spreads numbers over all 64 bits (the finalizer of `SplitMix64`, Steele, Lea & Flood 2014).
+#[must_use]
+pub fn spread(number: u64) -> u64 {
+    let mixed = (number ^ (number >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    mixed ^ (mixed >> 31)
+}
+
+/// What is wrong, and what to do.
+pub(super) type Mistake = (String, String);
+
+pub(super) fn mistake<T>(what: String, help: &str) -> Result<T, Mistake> {
+    Err((what, help.to_owned()))
+}
+
+/// The name before the `/late`, and whether there is one.
+fn origin(name: &str) -> (&str, bool) {
+    name.strip_suffix("/late").map_or((name, false), |name| (name, true))
+}
+
+impl Graph {
+    /// Works a job out, or says what is wrong with it and what to do: the graph that it begins with, and those
+    /// after its savepoints.
+    pub(super) fn all(named: &BTreeMap<String, Operator>) -> Result<Vec<Graph>, Mistake> {
+        let order = order(named)?;
+        let mut steps: Vec<Step> = Vec::new();
+        for name in &order {
+            let place = |from: &String| {
+                let (from, is_late) = origin(from);
+                Some((order.iter().position(|known| known.as_str() == from)?, is_late))
+            };
+            let step =
+                step(name, &named[*name], named[*name].from.iter().filter_map(place), &steps)?;
+            steps.push(step);
+        }
+        if !steps.iter().any(|step| matches!(step.action, Action::Sink(_))) {
+            let what = "the job has no sink: nobody would hear its results".to_owned();
+            return mistake(what, "add an operator with `sink = \"plain\"`");
+        }
+        for (place, step) in steps.iter().enumerate() {
+            let is_heard = steps.iter().flat_map(|step| &step.from).any(|(from, _)| *from == place);
+            if !is_heard && !matches!(step.action, Action::Sink(_)) {
+                let what = format!("nobody gets the results of `{}`", step.name);
+                return mistake(what, "name it in the `from` of a sink, or take it out");
+            }
+        }
+        let changes = named.values().map(|operator| operator.rescale.len()).max().unwrap_or(0);
+        let after = |savepoints: usize| {
+            let mut steps = steps.clone();
+            for (step, name) in steps.iter_mut().zip(&order) {
+                let rescale = &named[*name].rescale;
+                let now = rescale.get(..savepoints.min(rescale.len())).and_then(<[u32]>::last);
+                step.parallelism = now.map_or(step.parallelism, |now| *now as usize);
+            }
+            Graph::connect(steps)
+        };
+        Ok((0..=changes).map(after).collect())
+    }
+
+    fn connect(operators: Vec<Step>) -> Graph {
+        let mut tasks: Vec<Task> = Vec::new();
+        let mut firsts = Vec::new();
+        for (operator, step) in operators.iter().enumerate() {
+            firsts.push(tasks.len());
+            for part in 0..step.parallelism {
+                let (inputs, outputs, region) = (Vec::new(), Vec::new(), tasks.len());
+                tasks.push(Task { operator, part, region, inputs, outputs });
+            }
+        }
+        let mut channels = Vec::new();
+        for (operator, step) in operators.iter().enumerate() {
+            for (port, (source, is_late)) in step.from.iter().enumerate() {
+                let parts = operators[*source].parallelism;
+                let groups = step.action.is_keyed().then_some(step.groups);
+                let one_to_one = groups.is_none() && parts == step.parallelism;
+                for part in 0..parts {
+                    let from = firsts[*source] + part;
+                    let to = if one_to_one { part..part + 1 } else { 0..step.parallelism };
+                    let first = channels.len();
+                    for to in to.map(|part| firsts[operator] + part) {
+                        tasks[to].inputs.push(channels.len());
+                        channels.push(Channel { from, to: Some(to), port });
+                    }
+                    let channels = (first..channels.len()).collect();
+                    tasks[from].outputs.push(Output { groups, is_late: *is_late, channels });
+                }
+            }
+        }
+        for (from, task) in tasks.iter_mut().enumerate() {
+            if matches!(operators[task.operator].action, Action::Sink(_)) {
+                let outside = vec![channels.len()];
+                task.outputs.push(Output { groups: None, is_late: false, channels: outside });
+                channels.push(Channel { from, to: None, port: 0 });
+            }
+        }
+        let regions = regions(&mut tasks, &channels);
+        Graph { operators, tasks, channels, regions }
+    }
+
+    /// The operator of a task.
+    pub fn step(&self, task: usize) -> &Step {
+        &self.operators[self.tasks[task].operator]
+    }
+
+    /// How a task gives results to the world outside, if it does.
+    pub fn sink(&self, task: usize) -> Option<Sink> {
+        match self.step(task).action {
+            Action::Sink(sink) => Some(sink),
+            _ => None,
+        }
+    }
+
+    /// Of a source: how far before the others it may read.
+    pub fn drift(&self, task: usize) -> Option<Span> {
+        match &self.step(task).action {
+            Action::Source(log) => log.source.drift,
+            _ => None,
+        }
+    }
+
+    /// The logs that are read.
+    pub fn sources(&self) -> impl Iterator<Item = &Source> {
+        self.operators.iter().filter_map(|step| match &step.action {
+            Action::Source(log) => Some(&log.source),
+            _ => None,
+        })
+    }
+
+    /// The tasks of an operator.
+    pub fn parts(&self, operator: usize) -> impl Iterator<Item = usize> + use<'_> {
+        (0..self.tasks.len()).filter(move |task| self.tasks[*task].operator == operator)
+    }
+}
+
+/// Numbers the parts of the graph that are not connected, and tells how many there are.
+fn regions(tasks: &mut [Task], channels: &[Channel]) -> usize {
+    let links = || channels.iter().filter_map(|channel| Some((channel.from, channel.to?)));
+    // The least number among those that are connected spreads, until nothing changes.
+    while let Some((from, to)) = links().find(|(from, to)| tasks[*from].region != tasks[*to].region)
+    {
+        let (old, new) = (tasks[from].region, tasks[to].region);
+        let (least, most) = (old.min(new), old.max(new));
+        tasks.iter_mut().filter(|task| task.region == most).for_each(|task| task.region = least);
+    }
+    let known: std::collections::BTreeSet<usize> = tasks.iter().map(|task| task.region).collect();
+    for task in tasks {
+        task.region = known.range(..task.region).count();
+    }
+    known.len()
+}
+
+/// The names of the operators, sources first.
+fn order(named: &BTreeMap<String, Operator>) -> Result<Vec<&String>, Mistake> {
+    let mut graph = DiGraph::<&String, ()>::new();
+    let places: BTreeMap<&str, NodeIndex> =
+        named.keys().map(|name| (name.as_str(), graph.add_node(name))).collect();
+    for (name, operator) in named {
+        for from in &operator.from {
+            let Some(source) = places.get(origin(from).0) else {
+                let what = format!("`{name}` gets records from `{from}`, which is no operator");
+                let known: Vec<&str> = named.keys().map(String::as_str).collect();
+                return mistake(what, &format!("there are {}", known.join(", ")));
+            };
+            graph.add_edge(*source, places[name.as_str()], ());
+        }
+    }
+    match toposort(&graph, None) {
+        Ok(order) => Ok(order.into_iter().map(|place| graph[place]).collect()),
+        Err(cycle) => {
+            let name = graph[cycle.node_id()];
+            let what = format!("the records of `{name}` come back to it");
+            mistake(what, "a job has no cycles: take one of the `from` away")
+        }
+    }
+}
+
+fn step(
+    name: &str,
+    operator: &Operator,
+    from: impl Iterator<Item = (usize, bool)>,
+    before: &[Step],
+) -> Result<Step, Mistake> {
+    let parallelism = operator.parallelism.unwrap_or(1);
+    let action = action(name, operator, parallelism)?;
+    let from: Vec<(usize, bool)> = from.collect();
+    let inputs = from.iter().map(|(place, is_late)| match is_late {
+        true => (&*before[*place].name, Tells::LATE),
+        false => (&*before[*place].name, before[*place].tells),
+    });
+    let tells = Tells::of(name, &action, &inputs.collect::<Vec<_>>())?;
+    if let Some((place, _)) =
+        from.iter().find(|(place, is_late)| *is_late && !before[*place].action.has_late())
+    {
+        let what = format!(
+            "nothing is late for `{}`, which has no windows by event time",
+            before[*place].name
+        );
+        return mistake(what, "take `/late` away");
+    }
+    let groups = operator.max_parallelism.unwrap_or_else(|| default_groups(parallelism));
+    if !(1..=1 << 15).contains(&groups) {
+        return mistake(format!("`{name}`: keys fall into 1 to 32768 groups"), "take fewer");
+    }
+    let most = if action.is_keyed() { groups } else { 1000 };
+    for tasks in std::iter::once(&parallelism).chain(&operator.rescale) {
+        if !(1..=most).contains(tasks) {
+            let what = format!("`{name}` can have 1 to {most} tasks, and not {tasks}");
+            let help = "keys fall into groups that are never divided; savepoints keep their number, which \
+                        is `max_parallelism`";
+            return mistake(what, help);
+        }
+    }
+    Ok(Step {
+        name: name.into(),
+        action,
+        cost: operator.cost.unwrap_or_default(),
+        from,
+        parallelism: parallelism as usize,
+        groups,
+        tells,
+        rows: operator.rows.clone(),
+    })
+}
+
+/// What an operator does: exactly one of its keys says it.
+fn action(name: &str, operator: &Operator, parallelism: u32) -> Result<Action, Mistake> {
+    let mut actions = Vec::new();
+    if let Some(source) = &operator.source {
+        actions.push(Action::Source(Box::new(log(name, source, parallelism)?)));
+    }
+    actions.extend(operator.split.map(|parts| Action::Split(parts.into())));
+    actions.extend(operator.filter.map(Action::Filter));
+    actions.extend(operator.spread.map(|keys| Action::Spread(keys.into())));
+    actions.extend(operator.gather.map(|keys| Action::Gather(keys.into())));
+    actions.extend(operator.sum.map(|_| Action::Sum));
+    actions.extend(operator.window.clone().map(|rules| Action::Window(rules.settled())));
+    actions.extend(operator.join.clone().map(|windows| Action::Join(Rules::of(windows))));
+    actions.extend(operator.join_table.map(|_| Action::JoinTable));
+    actions.extend(operator.silence.map(Action::Silence));
+    actions.extend(operator.sink.map(Action::Sink));
+    let one = "give each operator exactly one of source, split, filter, spread, gather, sum, window, join, \
+               join_table, silence and sink";
+    if actions.len() != 1 {
+        return mistake(format!("`{name}` does {} things", actions.len()), one);
+    }
+    let action = actions.remove(0);
+    let wanted = match &action {
+        Action::Source(_) => 0..=0,
+        Action::Join(_) | Action::JoinTable => 2..=2,
+        _ => 1..=1000,
+    };
+    if !wanted.contains(&operator.from.len()) {
+        let what = match &action {
+            Action::Source(_) => "is a source, and has sources",
+            Action::Join(_) | Action::JoinTable => "joins two streams, no more and no less",
+            _ => "gets no records",
+        };
+        let help = "sources have no `from`, joins have two, all others have one or more";
+        return mistake(format!("`{name}` {what}"), help);
+    }
+    let nothing = [Some(Span::ZERO)].contains(&operator.silence);
+    use Action::{Filter, Gather, Split, Spread};
+    if nothing || matches!(action, Split(0) | Filter(0) | Spread(0) | Gather(0)) {
+        return mistake(format!("`{name}` lets nothing pass"), "take more than nothing");
+    }
+    if let Action::Window(rules) | Action::Join(rules) = &action
+        && let Some((what, help)) = rules.mistake()
+    {
+        return mistake(format!("`{name}`: {what}"), help);
+    }
+    if matches!(&action, Action::Window(rules) if rules.batch.is_some()) && parallelism > 1 {
+        let what = format!("`{name}` has several tasks, and each would count other batches");
+        return mistake(what, "take `execution.micro_batch`, or one task");
+    }
+    Ok(action)
+}
+
+fn log(name: &str, source: &Source, parallelism: u32) -> Result<Log, Mistake> {
+    let laws = source.keys.check().and_then(|()| source.delay.check());
+    if let Err(why) = laws {
+        return mistake(format!("`{name}`: {why}"), "mend the law");
+    }
+    if source.every == Span::ZERO {
+        let what = format!("`{name}` would have all its records at once");
+        return mistake(what, "take an `every` above zero");
+    }
+    if source.times.len() > 62 {
+        let what = format!("`{name}` has more than 62 `times`, and no sum would tell them apart");
+        return mistake(what, "take fewer, or `records`");
+    }
+    if source.worth == 0 || source.partitions == Some(0) {
+        return mistake(format!("`{name}` has nothing to read"), "take 1 or more");
+    }
+    let (keys, delay) = (source.keys.compile(), source.delay.compile());
+    let partitions = source.partitions.unwrap_or(parallelism).into();
+    Ok(Log { source: source.clone(), keys, delay, partitions })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::dataflow::config::Config;
+
+    #[test]
+    fn words_are_counted_by_the_task_that_has_their_key() {
+        let config = Config::default();
+        let graph = config.graph(0);
+        let names: Vec<&str> = graph.operators.iter().map(|step| &*step.name).collect();
+        assert_eq!(names, ["lines", "words", "counts", "out"]);
+        assert_eq!((graph.tasks.len(), graph.channels.len()), (5, 1 + 2 + 2 + 1));
+        assert!(graph.tasks[1].outputs[0].groups.is_some());
+        assert_eq!(graph.regions, 1);
+    }
+
+    /// What Flink 2.3 answered: `String.hashCode` of four words, the ranges of three tasks, and the number of
+    /// groups that it takes for a parallelism.
+    #[test]
+    fn g9_keys_fall_into_the_groups_that_flink_gives_them() {
+        let code = |word: &str| {
+            word.bytes().fold(0u32, |code, byte| code.wrapping_mul(31).wrapping_add(byte.into()))
+        };
+        let groups = ["a", "b", "hello", "flink"].map(|word| group_of_code(code(word), 128));
+        assert_eq!(groups, [81, 22, 35, 98]);
+        let first = |task| (0..128).find(|group| task_of(*group, 128, 3) == task);
+        assert_eq!([0, 1, 2].map(first), [Some(0), Some(43), Some(86)]);
+        assert_eq!([85, 86, 1000, 30_000].map(default_groups), [128, 256, 2048, 32_768]);
+    }
+
+    #[test]
+    fn impossible_jobs_are_refused_with_a_cure() {
+        let job = |text: serde_json::Value| {
+            let named: BTreeMap<String, Operator> = serde_json::from_value(text).unwrap();
+            Graph::all(&named).unwrap_err().0
+        };
+        let source = json!({ "source": {} });
+        let sink = |from: &str| json!({ "from": [from], "sink": "plain" });
+        let sum = |from: &str| json!({ "from": [from], "sum": {} });
+        let wide = json!({ "from": ["a"], "sum": {}, "rescale": [129] });
+        let window = json!({ "from": ["b"], "window": { "windows": { "tumbling": "1s" } } });
+        let trigger = json!({ "early": { "records": 2 }, "discarding": true });
+        let mut parts = window.clone();
+        parts["from"] = json!(["a"]);
+        parts["window"]["trigger"] = trigger.clone();
+        let by_clock = |from: &str, more: &str, value: serde_json::Value| {
+            let rules =
+                json!({ "windows": { "tumbling": "1s" }, "time": "processing", more: value });
+            json!({ "from": [from], "window": rules })
+        };
+        let counted = by_clock("a", "windows", json!({ "count": 3 }));
+        let early = by_clock("a", "trigger", trigger);
+        let plain = by_clock("a", "lateness", json!("0s"));
+        let newest = json!({ "from": ["b"], "sink": "idempotent" });
+        let cases = [
+            (json!({ "a": source }), "no sink"),
+            (json!({ "a": source, "b": sink("c") }), "no operator"),
+            (json!({ "a": { "from": ["b"], "split": 2 }, "b": sink("a") }), "come back"),
+            (json!({ "a": {}, "b": sink("a") }), "does 0 things"),
+            (json!({ "a": { "split": 2 }, "b": sink("a") }), "gets no records"),
+            (json!({ "a": source, "b": sum("a"), "c": sink("a") }), "nobody gets"),
+            (json!({ "a": source, "b": wide, "c": sink("b") }), "1 to 128 tasks, and not 129"),
+            (json!({ "a": source, "b": sum("a"), "c": sum("b"), "d": sink("c") }), "again"),
+            (json!({ "a": source, "b": sum("a"), "c": window, "d": sink("c") }), "no time"),
+            (json!({ "a": source, "b": sum("a"), "c": sink("b/late") }), "nothing is late"),
+            (json!({ "a": source, "b": parts, "c": newest }), "the last part"),
+            (json!({ "a": source, "b": counted, "c": sink("b") }), "no clock closes"),
+            (json!({ "a": source, "b": early, "c": sink("b") }), "the clock alone"),
+            (json!({ "a": source, "b": plain, "c": sink("b/late") }), "nothing is late"),
+            (
+                json!({ "a": source, "b": sum("a"), "c": by_clock("b", "lateness", json!("0s")), "d": sink("c") }),
+                "count again",
+            ),
+        ];
+        for (text, what) in cases {
+            let told = job(text);
+            assert!(told.contains(what), "{told}");
+        }
+    }
+
+    #[test]
+    fn what_is_not_connected_has_regions_of_its_own() {
+        let text = json!({
+            "a": { "source": {}, "parallelism": 2 },
+            "b": { "from": ["a"], "split": 2, "parallelism": 2 },
+            "c": { "from": ["b"], "sink": "plain", "parallelism": 2 },
+            "x": { "source": {}, "parallelism": 2 },
+            "y": { "from": ["x"], "sum": {} },
+            "z": { "from": ["y"], "sink": "plain" },
+        });
+        let graphs = Graph::all(&serde_json::from_value(text).unwrap()).unwrap();
+        let regions = |name: &str| -> Vec<usize> {
+            let tasks = graphs[0].tasks.iter();
+            let of = tasks.filter(|task| *graphs[0].operators[task.operator].name == *name);
+            of.map(|task| task.region).collect()
+        };
+        assert_eq!(graphs[0].regions, 3);
+        assert_eq!((regions("a"), regions("b")), (regions("c"), regions("a")));
+        assert_ne!(regions("a")[0], regions("a")[1]);
+        assert_eq!(regions("x")[0], regions("x")[1]);
+    }
+}

@@ -1,0 +1,87 @@
+//! What an operator goes on with is what it had at the checkpoint: every piece of its state, timers, offsets and
+//! waiting records included, and how far its stream was complete. After a savepoint the pieces may belong to
+//! other tasks, but all of them have to be there, once.
+//!
+//! Cost: a few numbers for each operator and checkpoint under way.
+
+use std::collections::BTreeMap;
+
+use rehearsal_sim::invariant::{Breach, Invariant, Monitor, Note};
+
+use crate::dataflow::Event;
+use crate::windowing::EventTime;
+
+pub(crate) const INVARIANT: Invariant<Event> = Invariant {
+    name: "restored_as_saved",
+    sentence: "an operator goes on with the state that it had at the checkpoint",
+    citation: "Carbone et al. 2017, \"State Management in Apache Flink\", PVLDB 10(12), section 3.3",
+    new: |_| Box::new(RestoredAsSaved { saved: BTreeMap::new(), restored: BTreeMap::new() }),
+};
+
+/// What the tasks of an operator had, all together.
+#[derive(Clone, Copy, Debug)]
+struct Whole {
+    tasks: usize,
+    pieces: u64,
+    first: EventTime,
+    last: EventTime,
+}
+
+impl Whole {
+    fn and(known: Option<&Whole>, pieces: u64, watermark: EventTime) -> Whole {
+        let (first, last) = (watermark, watermark);
+        let none = Whole { tasks: 0, pieces: 0, first, last };
+        let known = known.copied().unwrap_or(none);
+        Whole {
+            tasks: known.tasks + 1,
+            pieces: known.pieces.wrapping_add(pieces),
+            first: known.first.min(watermark),
+            last: known.last.max(watermark),
+        }
+    }
+}
+
+struct RestoredAsSaved {
+    /// By checkpoint and operator.
+    saved: BTreeMap<(u64, usize), Whole>,
+    /// By attempt and operator.
+    restored: BTreeMap<(u64, usize), Whole>,
+}
+
+impl Monitor<Event> for RestoredAsSaved {
+    fn kinds(&self) -> &'static [&'static str] {
+        &["Snapshot", "Complete", "Restored"]
+    }
+
+    fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
+        match note.event {
+            Event::Snapshot { checkpoint, operator, pieces, watermark, .. } => {
+                let of = (*checkpoint, *operator);
+                let whole = Whole::and(self.saved.get(&of), *pieces, *watermark);
+                self.saved.insert(of, whole);
+            }
+            Event::Complete { checkpoint, .. } => {
+                self.saved = self.saved.split_off(&(*checkpoint, 0));
+            }
+            Event::Restored { attempt, checkpoint, operator, tasks, pieces, watermark } => {
+                let of = (*attempt, *operator);
+                let whole = Whole::and(self.restored.get(&of), *pieces, *watermark);
+                self.restored.insert(of, whole);
+                let saved = self.saved.get(&(*checkpoint, *operator));
+                let Some(saved) = saved.filter(|_| whole.tasks == *tasks) else { return Ok(()) };
+                let what = match () {
+                    () if saved.pieces != whole.pieces => "with another state",
+                    () if saved.first != whole.first || saved.last < whole.last => {
+                        "with another watermark"
+                    }
+                    () => return Ok(()),
+                };
+                let message =
+                    format!("operator {operator} goes on from checkpoint {checkpoint} {what}");
+                return Err(Breach { message, nodes: vec![note.node] });
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+}

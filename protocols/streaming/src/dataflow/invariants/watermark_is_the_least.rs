@@ -1,0 +1,49 @@
+//! A task is as complete as the least complete of its inputs; those that are idle hold nobody back, and one that
+//! wakes up behind the others counts again when it has caught up. So its watermark never falls.
+//!
+//! Cost: a look at all inputs of a task for each watermark that it hears.
+
+use std::collections::BTreeMap;
+
+use rehearsal_sim::invariant::{Breach, Invariant, Monitor, Note};
+
+use crate::dataflow::Event;
+use crate::windowing::EventTime;
+
+pub(crate) const INVARIANT: Invariant<Event> = Invariant {
+    name: "watermark_is_the_least",
+    sentence: "a task's watermark is the least of its inputs that are not idle, and never falls",
+    citation: "Akidau et al. 2021, \"Watermarks in Stream Processing Systems\", PVLDB 14(12), section 3",
+    new: |_| Box::new(WatermarkIsTheLeast { passed: BTreeMap::new() }),
+};
+
+struct WatermarkIsTheLeast {
+    /// By task: its attempt, and its watermark.
+    passed: BTreeMap<usize, (u64, EventTime)>,
+}
+
+impl Monitor<Event> for WatermarkIsTheLeast {
+    fn kinds(&self) -> &'static [&'static str] {
+        &["Passed"]
+    }
+
+    fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
+        let Event::Passed { task, attempt, heard, passed } = note.event else { return Ok(()) };
+        let known = self.passed.insert(*task, (*attempt, *passed));
+        let known =
+            known.filter(|(of, _)| of == attempt).map_or(EventTime::MIN, |(_, known)| known);
+        let awake = heard.iter().filter(|(_, is_idle)| !is_idle);
+        let least = match awake.clone().next() {
+            Some(_) => awake.map(|(mark, _)| *mark).filter(|mark| *mark >= known).min(),
+            None => heard.iter().map(|(mark, _)| *mark).max(),
+        };
+        let expected = least.unwrap_or(known).max(known);
+        if *passed == expected {
+            return Ok(());
+        }
+        let message = format!(
+            "task {task} takes its stream for complete up to {passed:?}, and its inputs to {expected:?}"
+        );
+        Err(Breach { message, nodes: vec![note.node] })
+    }
+}

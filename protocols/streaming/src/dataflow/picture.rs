@@ -1,0 +1,90 @@
+//! What pictures show of tasks: the edges of the job between them.
+
+use std::collections::BTreeMap;
+
+use rehearsal_sim::view::{Edge, Queue, View};
+
+use super::graph::Graph;
+use super::task::Task;
+use crate::windowing::EventTime;
+
+/// Of more edges at one worker only those between operators are shown, each for all of their tasks.
+const MOST_EDGES: usize = 32;
+
+/// The names of a task and its neighbours, which nodes can not look up when they are asked what they show.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Signs {
+    own: String,
+    /// By input.
+    before: Vec<String>,
+    /// By output.
+    behind: Vec<String>,
+    /// How many buffers have room in an input; `None` is any number.
+    room: Option<u64>,
+}
+
+impl Signs {
+    pub(super) fn of(graph: &Graph, task: usize, room: u64) -> Signs {
+        let sign = |task: Option<usize>| task.map_or(OUTSIDE.to_owned(), |task| name(graph, task));
+        let plan = &graph.tasks[task];
+        let channel = |channel: &usize| graph.channels[*channel];
+        let outputs = plan.outputs.iter().flat_map(|output| &output.channels);
+        Signs {
+            own: name(graph, task),
+            before: plan.inputs.iter().map(|input| name(graph, channel(input).from)).collect(),
+            behind: outputs.map(|output| sign(channel(output).to)).collect(),
+            room: (room < u64::from(u32::MAX)).then_some(room),
+        }
+    }
+}
+
+/// Where sinks give their results.
+const OUTSIDE: &str = "outside";
+
+/// `words.2`, or `words` where there is one task.
+fn name(graph: &Graph, task: usize) -> String {
+    let is_mark = |letter: char| letter.is_whitespace() || matches!(letter, '>' | ',' | '.');
+    let step = graph.step(task);
+    let name = step.name.replace(is_mark, "-");
+    if step.parallelism > 1 { format!("{name}.{}", graph.tasks[task].part + 1) } else { name }
+}
+
+fn edges(task: &Task) -> impl Iterator<Item = Edge<'_>> + Clone {
+    let signs = &*task.signs;
+    let plain = Edge { to: &signs.own, ..Edge::default() };
+    let inputs = task.inputs.iter().zip(&signs.before).zip(&task.marks);
+    let inputs = inputs.map(move |((input, from), (watermark, _))| Edge {
+        from,
+        queue: Some(Queue { length: input.len() as u64, room: signs.room }),
+        barrier: input.is_blocked.then(|| task.barriers.newest()),
+        watermark: (EventTime::MIN < *watermark && *watermark < EventTime::MAX)
+            .then_some(watermark.0),
+        ..plain
+    });
+    let full = task.outputs.iter().zip(&signs.behind).filter(|(output, _)| !output.has_room());
+    let outputs = full.map(move |(_, to)| Edge { from: &signs.own, to, is_full: true, ..plain });
+    task.inputs.is_empty().then_some(plain).into_iter().chain(inputs).chain(outputs)
+}
+
+/// Shows the edges that end at some tasks, and those at which they have to wait.
+pub(super) fn show<'a>(tasks: impl Iterator<Item = &'a Task> + Clone, view: &mut View) {
+    let all = tasks.flat_map(edges);
+    if all.clone().nth(MOST_EDGES).is_none() {
+        return view.edges("edges", all);
+    }
+    let mut merged = BTreeMap::<(&str, &str), Edge<'_>>::new();
+    let operator = |name: &'a str| name.split_once('.').map_or(name, |(operator, _)| operator);
+    for edge in all {
+        let (from, to) = (operator(edge.from), operator(edge.to));
+        let sum = merged.entry((from, to)).or_insert(Edge { from, to, queue: None, ..edge });
+        if let Some(queue) = edge.queue {
+            let before = sum.queue.unwrap_or(Queue { length: 0, room: Some(0) });
+            let room = before.room.zip(queue.room).map(|(before, more)| before + more);
+            sum.queue = Some(Queue { length: before.length + queue.length, room });
+        }
+        sum.barrier = sum.barrier.max(edge.barrier);
+        sum.is_full |= edge.is_full;
+        sum.watermark = sum.watermark.into_iter().chain(edge.watermark).min();
+    }
+    view.edges("edges", merged.into_values());
+}

@@ -1,0 +1,396 @@
+//! A task: records and marks in, records and marks out. Its part in checkpoints is in [`super::barriers`], how
+//! logs are read in [`super::source`].
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use rehearsal_sim::mutant;
+use rehearsal_sim::time::{LocalTime, Span};
+
+use super::barriers::Barriers;
+use super::channel::{Incoming, Outgoing};
+use super::graph::{Action, group_of, task_of};
+use super::message::{Deployment, Snapshot};
+use super::operator::{Out, State};
+use super::picture::Signs;
+use super::record::{Born, Buffer, Mark, Record};
+use super::source::Clerk;
+use super::{Bug, Event, Fx, Timer};
+use crate::windowing::{EventTime, Profile, Watermarks};
+
+/// A task.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Task {
+    pub(super) id: usize,
+    pub(super) signs: Arc<Signs>,
+    /// The deployment that it belongs to.
+    pub(super) of: Arc<Deployment>,
+    pub(super) state: State,
+    pub(super) inputs: Vec<Incoming>,
+    /// One behind the other, in the order of [`super::graph::Task::outputs`].
+    pub(super) outputs: Vec<Outgoing>,
+    /// Whose turn it is, where records take turns.
+    turn: usize,
+    /// The input that is listened to next.
+    listens: usize,
+    watermarks: Watermarks,
+    /// What each input said last: how far it is complete, and whether it is idle.
+    pub(super) marks: Vec<(EventTime, bool)>,
+    /// How far the task has told that it is complete, and how far it was when this attempt began.
+    passed: EventTime,
+    began_at: EventTime,
+    pub(super) barriers: Barriers,
+    /// Inputs that have ended, and what was too late on the way here.
+    pub(super) ended: BTreeMap<usize, i64>,
+    pub(super) busy: Option<Busy>,
+    /// Whether the timer for buffers that are not full is set.
+    pub(super) is_flushing: bool,
+    /// Whether it may read; sources wait until all tasks are there.
+    pub(super) is_going: bool,
+    pub(super) clerk: Clerk,
+    /// Since when it can not go on because those behind it have no room, as far as that is told.
+    held_since: Option<LocalTime>,
+    /// Of a sink: the newest checkpoint of which it has told the world outside that it is complete.
+    pub(super) committed: u64,
+}
+
+/// What keeps a task from going on.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Busy {
+    /// It works on these records, from this input.
+    Records(usize, Buffer),
+    /// Its state is copied.
+    Copying,
+}
+
+impl Task {
+    /// A task as a deployment begins it: new, or with what it was at a checkpoint.
+    pub(super) fn new(
+        id: usize,
+        of: Arc<Deployment>,
+        snapshot: Option<Snapshot>,
+        fx: &mut Fx<'_>,
+    ) -> Task {
+        let config = fx.config();
+        let graph = config.graph(of.savepoints);
+        let plan = &graph.tasks[id];
+        let outputs: usize = plan.outputs.iter().map(|output| output.channels.len()).sum();
+        let inputs = plan.inputs.len();
+        let from = snapshot.is_some();
+        let snapshot = snapshot
+            .unwrap_or_else(|| Snapshot::of(State::new(&graph.step(id).action), inputs, outputs));
+        let heard = snapshot.heard.into_iter().zip(snapshot.waiting);
+        let out = |fed| Outgoing::new(config.room(), fed);
+        let mut task = Task {
+            id,
+            signs: Arc::new(Signs::of(graph, id, config.room())),
+            of,
+            state: snapshot.state,
+            inputs: heard.map(|(heard, waiting)| Incoming::new(heard, waiting)).collect(),
+            outputs: snapshot.fed.into_iter().map(out).collect(),
+            turn: 0,
+            listens: 0,
+            watermarks: Watermarks::new(inputs),
+            marks: vec![(EventTime::MIN, false); inputs],
+            passed: EventTime::MIN,
+            began_at: snapshot.watermark,
+            barriers: Barriers::default(),
+            ended: BTreeMap::new(),
+            busy: None,
+            is_flushing: false,
+            is_going: false,
+            clerk: Clerk::default(),
+            held_since: None,
+            committed: 0,
+        };
+        if graph.sink(id).is_some() {
+            let restored = task.of.restore.map(|(checkpoint, _)| checkpoint);
+            task.committed = restored.unwrap_or(0);
+            task.mark(Mark::Resume(restored));
+        }
+        let unsent = task.outputs.iter_mut().zip(&snapshot.unsent);
+        unsent.for_each(|(output, unsent)| output.restore(unsent));
+        task.open(fx);
+        if from {
+            task.began(fx);
+        }
+        task
+    }
+
+    /// Tells observers with what it begins.
+    fn began(&self, fx: &mut Fx<'_>) {
+        let graph = fx.config().graph(self.of.savepoints);
+        let operator = graph.tasks[self.id].operator;
+        fx.note(Event::Restored {
+            attempt: self.of.attempt,
+            checkpoint: self.of.restore.map_or(0, |(checkpoint, _)| checkpoint),
+            operator,
+            tasks: graph.operators[operator].parallelism,
+            pieces: self.state.print(),
+            watermark: self.state.watermark(),
+        });
+    }
+
+    /// Whether what it produced before is on its way.
+    pub(super) fn has_room(&self) -> bool {
+        self.outputs.iter().all(Outgoing::has_room)
+    }
+
+    /// Works off what has come, as long as there is room for what comes of it.
+    pub(super) fn work(&mut self, fx: &mut Fx<'_>) {
+        self.tell_held(fx);
+        let graph = fx.config().graph(self.of.savepoints);
+        let cost = graph.step(self.id).cost;
+        let (count, in_batches) = (self.inputs.len(), fx.config().has_batches());
+        while self.busy.is_none() && self.has_room() {
+            // A stage begins when the one before it is through with the batch.
+            let is_there = |at: usize| {
+                let input = &self.inputs[at];
+                input.is_blocked || input.has_batch() || self.ended.contains_key(&at)
+            };
+            if in_batches && !(0..count).all(is_there) {
+                break;
+            }
+            let mut ready = (0..count).map(|next| (self.listens + next) % count);
+            let Some(input) = ready.find(|input| self.inputs[*input].is_ready()) else { break };
+            self.listens = input + 1;
+            let buffer = self.inputs[input].pop().expect("it is ready");
+            let takes = cost * buffer.records.len() as u64;
+            if takes > Span::ZERO {
+                self.busy = Some(Busy::Records(input, buffer));
+                fx.arm(Timer::Work(self.id), takes);
+            } else {
+                self.process(input, &buffer, fx);
+            }
+            self.launch(fx);
+        }
+        self.tell_held(fx);
+    }
+
+    /// Tells pictures how long it was held up since it last told.
+    fn tell_held(&mut self, fx: &mut Fx<'_>) {
+        let now = fx.now();
+        let held_now = (!self.has_room()).then_some(now);
+        let since = std::mem::replace(&mut self.held_since, held_now);
+        if let Some(held) = since.map(|since| now.since(since)).filter(|held| *held > Span::ZERO) {
+            fx.sum_of(
+                &fx.config().graph(self.of.savepoints).step(self.id).name,
+                "held_up_ns",
+                held.0,
+            );
+        }
+    }
+
+    /// Takes the records of a buffer, and hears its mark.
+    pub(super) fn process(&mut self, input: usize, buffer: &Buffer, fx: &mut Fx<'_>) {
+        self.inputs[input].heard.enter(buffer);
+        self.cause(buffer.born, fx.config().has_batches());
+        if !buffer.records.is_empty() {
+            self.take(input, buffer, fx);
+        }
+        match buffer.mark {
+            None => {}
+            Some(Mark::Watermark(watermark)) => {
+                let marked = &mut self.marks[input];
+                *marked = (marked.0.max(watermark), false);
+                let was_idle = self.watermarks.are_idle();
+                let least = self.watermarks.hear(input, watermark);
+                if was_idle && least.is_none() {
+                    self.mark(Mark::Watermark(self.passed)); // whoever comes behind has to wait again
+                }
+                self.pass(mutant!(fx, Bug::LatestWatermark, least, Some(watermark)), fx);
+            }
+            Some(Mark::Idle) => {
+                self.marks[input].1 = true;
+                let passed =
+                    mutant!(fx, Bug::IdleHoldsWatermark, self.watermarks.idle(input), None);
+                self.pass(passed, fx);
+                if self.watermarks.are_idle() {
+                    self.mark(Mark::Idle);
+                }
+            }
+            Some(Mark::Barrier(barrier)) => self.align(input, barrier, fx),
+            Some(Mark::End(lost)) => self.end(input, lost, fx),
+            Some(Mark::Resume(_) | Mark::Commit(_)) => {
+                unreachable!("only the world outside hears it")
+            }
+        }
+    }
+
+    /// What comes next comes of records that were written then; in batches of all of them.
+    pub(super) fn cause(&mut self, born: Born, in_batches: bool) {
+        for output in &mut self.outputs {
+            output.cause = if in_batches { output.cause.with(born) } else { born };
+        }
+    }
+
+    fn take(&mut self, input: usize, buffer: &Buffer, fx: &mut Fx<'_>) {
+        let graph = fx.config().graph(self.of.savepoints);
+        let action = &graph.step(self.id).action;
+        let channel = graph.tasks[self.id].inputs[input];
+        let port = graph.channels[channel].port;
+        let (line, upto) =
+            ((self.of.savepoints << 32 | channel) as u64, self.inputs[input].heard.records);
+        let numbers = upto - buffer.records.len() as u64..upto;
+        fx.sum_of_numbered(&graph.step(self.id).name, "records", line, numbers);
+        let mut out = Out::default();
+        let mut earlier = Vec::new();
+        if let Action::Window(rules) = action {
+            let clock = EventTime::default().plus(Span(fx.now().0)).minus(rules.lateness);
+            mutant!(fx, Bug::LateByTheClock, (), self.state.pass(action, clock, &mut out));
+            let shifted =
+                |record: &Record| Record { time: record.time.minus(Span::millis(1)), ..*record };
+            let all = || buffer.records.iter().map(shifted).collect();
+            earlier = mutant!(fx, Bug::WindowHasItsEnd, Vec::new(), all());
+        }
+        let records = if earlier.is_empty() { &buffer.records } else { &earlier };
+        let when = (fx.now(), fx.config().has_batches());
+        self.state.take(action, (port, records), when, &mut out);
+        self.emit(&out.results, false, fx);
+        if !out.late.is_empty() {
+            self.late(&out.late, fx);
+        }
+        if let Some(due) = self.state.next_ring() {
+            fx.arm(Timer::Ring(self.id), due.since(fx.now()));
+        }
+    }
+
+    /// Gives away what was too late, and says which of it was the least late.
+    fn late(&mut self, late: &[Record], fx: &mut Fx<'_>) {
+        fx.count("late_records", late.len() as u64);
+        self.emit(late, true, fx);
+        let action = &fx.config().graph(self.of.savepoints).step(self.id).action;
+        let Action::Window(rules) = action else { return };
+        if rules.profile != Profile::Flink {
+            return; // they have no watermark to be late for
+        }
+        let until = late.iter().map(|record| rules.kept_until(record.time)).max();
+        let complete = self.watermarks.least().max(self.began_at);
+        if let Some(until) = until {
+            fx.note(Event::Late { task: self.id, until, complete });
+        }
+    }
+
+    /// Tells the results that are due by the clock.
+    pub(super) fn ring(&mut self, fx: &mut Fx<'_>) {
+        let action = &fx.config().graph(self.of.savepoints).step(self.id).action;
+        let mut out = Out::default();
+        self.cause(Born::at(fx.now()), false);
+        self.state.ring(action, fx.now(), &mut out);
+        self.emit(&out.results, false, fx);
+        self.wind(fx);
+    }
+
+    /// Sets the timer for what the clock closes next. What was due while nobody was there is due now.
+    pub(super) fn wind(&self, fx: &mut Fx<'_>) {
+        if let Some(due) = self.state.next_ring() {
+            fx.arm(Timer::Ring(self.id), due.since(fx.now()).max(Span(1)));
+        }
+    }
+
+    /// The stream is complete up to here, where it was not before.
+    fn pass(&mut self, passed: Option<EventTime>, fx: &mut Fx<'_>) {
+        if let Some(passed) = passed {
+            let action = &fx.config().graph(self.of.savepoints).step(self.id).action;
+            let mut out = Out::default();
+            self.state.pass(action, passed, &mut out);
+            self.emit(&out.results, false, fx);
+            self.passed = passed;
+            if passed < EventTime::MAX {
+                self.mark(Mark::Watermark(passed));
+                self.tell_behind(passed, fx);
+            }
+        }
+        let heard = self.marks.clone();
+        let (task, attempt) = (self.id, self.of.attempt);
+        fx.note(Event::Passed { task, attempt, heard, passed: self.passed });
+    }
+
+    /// Tells pictures how far the watermark is behind the clock.
+    pub(super) fn tell_behind(&self, watermark: EventTime, fx: &mut Fx<'_>) {
+        let clock = EventTime::default().plus(Span(fx.now().0));
+        let behind = clock.0.saturating_sub(watermark.0).clamp(0, 1 << 40).cast_unsigned();
+        let name = &fx.config().graph(self.of.savepoints).step(self.id).name;
+        fx.most_of(name, "behind_ns", Span::millis(behind).0);
+    }
+
+    /// An input has ended; with the last of them the task has.
+    fn end(&mut self, input: usize, lost: i64, fx: &mut Fx<'_>) {
+        self.ended.insert(input, lost);
+        self.marks[input] = (EventTime::MAX, false);
+        let passed = self.watermarks.hear(input, EventTime::MAX);
+        self.pass(passed, fx);
+        if self.is_over() {
+            if fx.config().has_batches() {
+                self.end_batch(EventTime::MIN, fx);
+            }
+            let lost =
+                self.ended.values().fold(self.state.lost(), |all, one| all.saturating_add(*one));
+            self.mark(Mark::End(lost));
+        }
+    }
+
+    /// Puts a mark behind everything that was handed on.
+    pub(super) fn mark(&mut self, mark: Mark) {
+        self.outputs.iter_mut().for_each(|output| output.close(Some(mark)));
+    }
+
+    /// Hands records on, results or what was too late: by key, or in turns.
+    pub(super) fn emit(&mut self, records: &[Record], is_late: bool, fx: &Fx<'_>) {
+        if records.is_empty() {
+            return;
+        }
+        let full = fx.config().full();
+        let mut outputs = &mut self.outputs[..];
+        for output in &fx.config().graph(self.of.savepoints).tasks[self.id].outputs {
+            let count = output.channels.len();
+            let (to, others) = outputs.split_at_mut(count);
+            outputs = others;
+            if output.is_late != is_late {
+                continue;
+            }
+            match (to, output.groups) {
+                ([to], _) => to.extend(records, full),
+                (to, Some(groups)) => {
+                    for record in records {
+                        let group = group_of(record.key, groups);
+                        to[task_of(group, groups, count)].push(*record, full);
+                    }
+                }
+                (to, None) => {
+                    for record in records {
+                        self.turn += 1;
+                        to[self.turn % count].push(*record, full);
+                    }
+                }
+            }
+        }
+    }
+
+    /// Sends whatever there is credit for.
+    pub(super) fn launch(&mut self, fx: &mut Fx<'_>) {
+        let graph = fx.config().graph(self.of.savepoints);
+        let channels = graph.tasks[self.id].outputs.iter().flat_map(|output| &output.channels);
+        for (channel, output) in channels.zip(&mut self.outputs) {
+            while let Some((number, buffer)) = output.send(fx.now()) {
+                self.of.send(*channel, number, buffer, fx);
+            }
+        }
+    }
+
+    /// Sends again what nobody acknowledged since `before`.
+    pub(super) fn launch_again(&mut self, before: LocalTime, fx: &mut Fx<'_>) {
+        let graph = fx.config().graph(self.of.savepoints);
+        let channels = graph.tasks[self.id].outputs.iter().flat_map(|output| &output.channels);
+        for (channel, output) in channels.zip(&mut self.outputs) {
+            if let Some((number, buffer)) = output.again(before, fx.now()) {
+                self.of.send(*channel, number, buffer, fx);
+            }
+        }
+    }
+
+    /// Whether all its inputs have ended.
+    pub(super) fn is_over(&self) -> bool {
+        !self.inputs.is_empty() && self.ended.len() == self.inputs.len()
+    }
+}

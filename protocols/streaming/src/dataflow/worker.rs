@@ -1,0 +1,449 @@
+//! A worker: a process with slots, in which tasks run.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use rehearsal_sim::mutant;
+use rehearsal_sim::protocol::{NodeId, Standing};
+use rehearsal_sim::time::{LocalTime, Span};
+
+use super::barriers::Taken;
+use super::job::Sink;
+use super::message::{Cut, Deployment, Done, Message, Put, Snapshot, Way};
+use super::record::{Barrier, Buffer, Mark};
+use super::restore::Restore;
+use super::task::{Busy, Task};
+use super::{Bug, Fx, Role, Timer};
+use crate::windowing::EventTime;
+
+/// A worker.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Worker {
+    /// What it was told last to run, by region.
+    pub(super) deployments: BTreeMap<usize, Arc<Deployment>>,
+    pub(super) tasks: BTreeMap<usize, Task>,
+    /// Tasks whose snapshots have been asked for.
+    pub(super) fetching: BTreeMap<usize, Restore>,
+    /// Snapshots that the coordinator may not know of, by checkpoint and task.
+    snapshots: BTreeMap<(u64, usize), Held>,
+    /// The newest snapshot of each task that the store has.
+    bases: BTreeMap<usize, (u64, Arc<Snapshot>)>,
+    /// Snapshots of sinks, by task and checkpoint, that the world outside has to have heard first: what a sink
+    /// forgets with its checkpoint must be safe there.
+    unflushed: BTreeMap<(usize, u64), Taken>,
+    /// The newest checkpoint that it knows to be complete.
+    complete: u64,
+    /// How complete streams were in the attempt before. Nothing may depend on it.
+    pub(super) former: BTreeMap<usize, EventTime>,
+}
+
+/// A snapshot on its way to the store, or there.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Held {
+    attempt: u64,
+    snapshot: Arc<Snapshot>,
+    /// Whether the store needs the whole.
+    is_whole: bool,
+    is_kept: bool,
+}
+
+impl Deployment {
+    /// Sends a buffer to whoever hears a channel.
+    pub(super) fn send(&self, channel: usize, number: u64, buffer: Buffer, fx: &mut Fx<'_>) {
+        let to = match fx.config().graph(self.savepoints).channels[channel].to {
+            Some(task) => self.workers[task],
+            None => one_of(Role::Outlet, channel, fx),
+        };
+        fx.send(to, Message::Records { way: self.way(channel), number, buffer });
+    }
+
+    fn way(&self, channel: usize) -> Way {
+        let small = |number: usize| u32::try_from(number).expect("there are fewer");
+        let (savepoints, channel) = (small(self.savepoints), small(channel));
+        Way { attempt: self.attempt, savepoints, channel }
+    }
+}
+
+/// One of the nodes of a role, always the same for the same number.
+pub(super) fn one_of(role: Role, number: usize, fx: &Fx<'_>) -> NodeId {
+    let count = fx.all(role).count();
+    fx.all(role).nth(number % count.max(1)).expect("a scenario has at least one")
+}
+
+/// Tells the coordinator, whoever it is: those that stand by do not listen.
+pub(super) fn tell(message: &Message, fx: &mut Fx<'_>) {
+    for one in fx.all(Role::Coordinator) {
+        fx.send(one, message.clone());
+    }
+}
+
+impl Worker {
+    pub(super) fn boot(fx: &mut Fx<'_>) -> Worker {
+        let worker = Worker::default();
+        worker.beat(fx);
+        fx.arm(Timer::Resend, fx.config().resend);
+        worker
+    }
+
+    /// Tells the coordinator that this worker is there, and what it may have missed.
+    fn beat(&self, fx: &mut Fx<'_>) {
+        tell(&Message::Here(fx.incarnation()), fx);
+        fx.arm(Timer::Beat, fx.config().heartbeat);
+        self.tasks.values().for_each(|task| Worker::ended(task, fx));
+    }
+
+    pub(super) fn on_message(&mut self, from: NodeId, body: Message, fx: &mut Fx<'_>) {
+        match body {
+            Message::Hello => fx.send(from, Message::Here(fx.incarnation())),
+            Message::Deploy(deployment) => self.deploy(&deployment, fx),
+            Message::Got { checkpoint, task, snapshot } => {
+                self.restore(checkpoint, task, &snapshot, fx);
+            }
+            Message::Go(attempt) => self.go(from, attempt, fx),
+            Message::Cancel(attempt) => {
+                let is_meant =
+                    |of: &Deployment| [of.attempt, Message::EVERYTHING].contains(&attempt);
+                self.give_up(is_meant, fx);
+                self.fetching.retain(|_, restore| !is_meant(&restore.of));
+            }
+            Message::Trigger(cut) => self.trigger(&cut, fx),
+            Message::Records { way, number, buffer } => {
+                let graph = fx.config().graph(way.savepoints as usize);
+                let channel = way.channel as usize;
+                let Some(task) = graph.channels[channel].to else { return };
+                let input = graph.tasks[task].inputs.binary_search(&channel);
+                let Some(running) = self.running(task, way.attempt) else { return };
+                running.arrive(input.expect("a channel is an input"), number, buffer, fx);
+                self.work(task, fx);
+            }
+            Message::Slowest { attempt, watermark } => {
+                let sources = self.tasks.values_mut().filter(|task| task.of.attempt == attempt);
+                let sources = sources.filter(|task| task.inputs.is_empty());
+                let sources: Vec<usize> =
+                    sources.map(|task| (task.clerk.slowest = Some(watermark), task.id).1).collect();
+                sources.into_iter().for_each(|source| self.read(source, fx));
+            }
+            Message::Credit { way, heard, limit } => self.credit(way, heard, limit, fx),
+            Message::Kept(Done::Snapshot { checkpoint, task }) => self.kept(checkpoint, task, fx),
+            Message::Incomplete { checkpoint, task } => {
+                if let Some(held) = self.snapshots.get_mut(&(checkpoint, task)) {
+                    held.is_whole = true;
+                    self.put(checkpoint, task, fx);
+                }
+            }
+            Message::Complete(cut) => self.commit(&cut, fx),
+            _ => {} // not for a worker
+        }
+    }
+
+    /// A task, if it belongs to this attempt.
+    fn running(&mut self, task: usize, attempt: u64) -> Option<&mut Task> {
+        self.tasks.get_mut(&task).filter(|task| task.of.attempt == attempt)
+    }
+
+    /// All tasks are there: sources may read, and what waited goes on.
+    fn go(&mut self, from: NodeId, attempt: u64, fx: &mut Fx<'_>) {
+        if !self.deployments.values().any(|deployment| deployment.attempt == attempt) {
+            return;
+        }
+        fx.send(from, Message::Going(attempt));
+        let waits = |task: &&mut Task| task.of.attempt == attempt && !task.is_going;
+        let mut waiting = Vec::new();
+        for task in self.tasks.values_mut().filter(waits) {
+            task.is_going = true;
+            waiting.push(task.id);
+        }
+        for task in waiting {
+            if fx.config().graph(self.tasks[&task].of.savepoints).step(task).action.has_clock() {
+                self.tasks[&task].wind(fx);
+            }
+            self.read(task, fx);
+            self.work(task, fx);
+        }
+    }
+
+    /// Forgets tasks, and everything that was theirs.
+    pub(super) fn give_up(&mut self, is_over: impl Fn(&Deployment) -> bool, fx: &mut Fx<'_>) {
+        let over = self.tasks.values().filter(|task| is_over(&task.of));
+        let over: Vec<usize> = over.map(|task| task.id).collect();
+        for id in over {
+            let timers = [Timer::Work(id), Timer::Flush(id), Timer::Read(id), Timer::Ring(id)];
+            timers.into_iter().for_each(|timer| fx.disarm(timer));
+            self.bases.remove(&id);
+            self.snapshots.retain(|(_, task), _| *task != id);
+            self.unflushed.retain(|(task, _), _| *task != id);
+            if let Some(task) = self.tasks.remove(&id) {
+                let known = mutant!(fx, Bug::LateAfterRestore, None, Some(task.state.watermark()));
+                self.former.extend(known.map(|known| (id, known)));
+            }
+        }
+    }
+
+    /// Sources put barriers between their records, or begin a batch that ends with one.
+    fn trigger(&mut self, cut: &Cut, fx: &mut Fx<'_>) {
+        let is_asked = |task: &&Task| {
+            let region = cut.attempts.get(task.of.region);
+            task.inputs.is_empty() && task.is_going && region == Some(&task.of.attempt)
+        };
+        let sources: Vec<usize> =
+            self.tasks.values().filter(is_asked).map(|task| task.id).collect();
+        for id in sources {
+            let task = self.tasks.get_mut(&id).expect("it is there");
+            let is_known = task.barriers.newest() >= cut.checkpoint || task.clerk.batch.is_some();
+            if !is_known && fx.config().has_batches() {
+                task.plan_batch(cut.checkpoint, fx);
+                self.read(id, fx);
+            } else if !is_known {
+                let Cut { checkpoint, is_savepoint, .. } = *cut;
+                let latest = task.latest();
+                task.snapshot(Barrier { checkpoint, is_savepoint, latest }, fx);
+                task.is_going = !is_savepoint;
+                self.settle(id, fx);
+            }
+        }
+    }
+
+    /// Has a snapshot kept.
+    fn keep(&mut self, id: usize, taken: Taken, fx: &mut Fx<'_>) {
+        let Taken { checkpoint, snapshot, .. } = taken;
+        let task = &self.tasks[&id];
+        fx.gauge("in_flight_records", snapshot.in_flight().cast_signed());
+        fx.gauge("state_entries", i64::try_from(snapshot.state.entries()).unwrap_or(i64::MAX));
+        let (attempt, snapshot) = (task.of.attempt, Arc::new(snapshot));
+        let held = Held { attempt, snapshot, is_whole: false, is_kept: false };
+        let is_transactional =
+            fx.config().graph(task.of.savepoints).sink(id) == Some(Sink::Transactional);
+        self.snapshots.insert((checkpoint, id), held);
+        self.put(checkpoint, id, fx);
+        if is_transactional && mutant!(fx, Bug::CommitsAtSnapshot, false, true) {
+            let task = self.tasks.get_mut(&id).expect("it is there");
+            task.mark(Mark::Commit(checkpoint));
+        }
+    }
+
+    /// Sends a snapshot to the store: what has changed since the last one that is there, or the whole.
+    fn put(&self, checkpoint: u64, task: usize, fx: &mut Fx<'_>) {
+        let Some(held) = self.snapshots.get(&(checkpoint, task)) else { return };
+        let base = self.bases.get(&task).filter(|(base, _)| *base < checkpoint && !held.is_whole);
+        let base = base.filter(|_| fx.config().checkpointing.incremental);
+        let changed =
+            base.and_then(|(base, known)| Some((*base, held.snapshot.state.since(&known.state)?)));
+        let store = one_of(Role::Store, task, fx);
+        let (base, snapshot) = match changed {
+            None => (None, held.snapshot.clone()),
+            Some((base, state)) => {
+                (Some(base), Arc::new(Snapshot { state, ..(*held.snapshot).clone() }))
+            }
+        };
+        fx.send(store, Message::Put(Put::Snapshot { checkpoint, task, base, snapshot }));
+    }
+
+    /// The store has a snapshot.
+    fn kept(&mut self, checkpoint: u64, task: usize, fx: &mut Fx<'_>) {
+        let Some(held) = self.snapshots.get_mut(&(checkpoint, task)) else { return };
+        if !std::mem::replace(&mut held.is_kept, true) {
+            fx.note(self.tasks[&task].event(checkpoint, &held.snapshot, fx));
+            self.bases.insert(task, (checkpoint, held.snapshot.clone()));
+        }
+        self.saved(checkpoint, task, fx);
+    }
+
+    fn saved(&self, checkpoint: u64, task: usize, fx: &mut Fx<'_>) {
+        if let Some(held) = self.snapshots.get(&(checkpoint, task)) {
+            let attempt = held.attempt;
+            tell(&Message::Saved { attempt, checkpoint, task }, fx);
+        }
+    }
+
+    /// A checkpoint is complete: what sinks gave away before it counts from now on.
+    fn commit(&mut self, cut: &Cut, fx: &mut Fx<'_>) {
+        let is_known = cut.checkpoint <= self.complete;
+        self.complete = self.complete.max(cut.checkpoint);
+        self.snapshots.retain(|(of, _), _| *of > cut.checkpoint);
+        for task in self.tasks.values_mut() {
+            let is_sink = fx.config().graph(task.of.savepoints).sink(task.id);
+            if is_sink != Some(Sink::Transactional)
+                || cut.attempts.get(task.of.region) != Some(&task.of.attempt)
+            {
+                continue;
+            }
+            // It may be told again, and after a newer one: then there is nothing to commit.
+            if is_known && mutant!(fx, Bug::CommitNeedsTransaction, false, true) {
+                let attempt = task.of.attempt;
+                tell(&Message::Lost { attempt, by_itself: true }, fx);
+                return;
+            }
+            if !is_known {
+                task.committed = cut.checkpoint;
+                task.mark(Mark::Commit(cut.checkpoint));
+                task.launch(fx);
+            }
+        }
+    }
+
+    /// Lets a task go on, and passes on what comes of it.
+    fn work(&mut self, id: usize, fx: &mut Fx<'_>) {
+        if let Some(task) = self.tasks.get_mut(&id) {
+            task.work(fx);
+            self.settle(id, fx);
+        }
+    }
+
+    /// A receiver has room again, and has heard so much.
+    fn credit(&mut self, way: Way, heard: u64, limit: u64, fx: &mut Fx<'_>) {
+        let graph = fx.config().graph(way.savepoints as usize);
+        let channel = way.channel as usize;
+        let id = graph.channels[channel].from;
+        let mut channels = graph.tasks[id].outputs.iter().flat_map(|output| &output.channels);
+        let output = channels.position(|known| *known == channel).expect("it is an output");
+        let Some(task) = self.running(id, way.attempt) else { return };
+        task.outputs[output].acknowledge(fx.now(), heard, limit);
+        let waiting = self.unflushed.range((id, 0)..(id + 1, 0));
+        let safe = waiting.filter(|(_, taken)| taken.flushed <= heard);
+        let safe: Vec<(usize, u64)> = safe.map(|(of, _)| *of).collect();
+        for of in safe {
+            if let Some(taken) = self.unflushed.remove(&of) {
+                self.keep(id, taken, fx);
+            }
+        }
+        self.read(id, fx);
+        self.work(id, fx);
+        self.tasks.get(&id).into_iter().for_each(|task| Worker::ended(task, fx));
+    }
+
+    /// Tells the coordinator that a sink has heard the end of its stream, and the world outside everything that
+    /// the sink had to say.
+    fn ended(task: &Task, fx: &mut Fx<'_>) {
+        let is_sink = fx.config().graph(task.of.savepoints).sink(task.id).is_some();
+        if is_sink && task.is_over() && task.outputs[0].is_flushed() {
+            let (attempt, committed, task) = (task.of.attempt, task.committed, task.id);
+            tell(&Message::Ended { attempt, task, committed }, fx);
+        }
+    }
+
+    /// After a task has done something: has its snapshots kept, sends what there is room for, tells senders how
+    /// much room there is here, and sets the time for buffers that do not fill.
+    fn settle(&mut self, id: usize, fx: &mut Fx<'_>) {
+        let config = fx.config();
+        let Some(task) = self.tasks.get_mut(&id) else { return };
+        let graph = config.graph(task.of.savepoints);
+        for taken in std::mem::take(&mut task.barriers.taken) {
+            // Barriers that overtook may be outside before the last of them has come in here.
+            let waits =
+                graph.sink(id).is_some() && !self.tasks[&id].outputs[0].is_heard(taken.flushed);
+            if waits && mutant!(fx, Bug::SavedBeforeFlushed, true, false) {
+                self.unflushed.insert((id, taken.checkpoint), taken);
+            } else {
+                self.keep(id, taken, fx);
+            }
+        }
+        let task = self.tasks.get_mut(&id).expect("it was there");
+        task.launch(fx);
+        for (input, channel) in task.inputs.iter_mut().zip(&graph.tasks[id].inputs) {
+            if let Some((heard, limit)) = input.news(config.room()) {
+                let from = task.of.workers[graph.channels[*channel].from];
+                fx.send(from, Message::Credit { way: task.of.way(*channel), heard, limit });
+            }
+        }
+        if !task.is_flushing && task.outputs.iter().any(super::channel::Outgoing::is_open) {
+            task.is_flushing = true;
+            fx.arm(Timer::Flush(id), config.buffer_timeout);
+        }
+    }
+
+    /// Lets a source read what was written since.
+    fn read(&mut self, id: usize, fx: &mut Fx<'_>) {
+        let Some(task) = self.tasks.get_mut(&id) else { return };
+        if !task.is_going || !task.inputs.is_empty() {
+            return;
+        }
+        let mut again = task.read(fx);
+        if let Some(checkpoint) = task.has_read_batch() {
+            task.clerk.batch = None;
+            let latest = task.latest();
+            task.snapshot(Barrier { checkpoint, is_savepoint: false, latest }, fx);
+            again = task.read(fx);
+        }
+        fx.gauge("lag_ms", (task.clerk.lag.0 / 1_000_000).cast_signed());
+        match again {
+            Some(after) => fx.arm(Timer::Read(id), after),
+            None => fx.disarm(Timer::Read(id)),
+        }
+        self.settle(id, fx);
+    }
+
+    pub(super) fn on_timer(&mut self, timer: Timer, fx: &mut Fx<'_>) {
+        match timer {
+            Timer::Beat => self.beat(fx),
+            Timer::Resend => self.resend(fx),
+            Timer::Read(task) => self.read(task, fx),
+            Timer::Work(id) => {
+                let Some(task) = self.tasks.get_mut(&id) else { return };
+                if let Some(Busy::Records(input, buffer)) = task.busy.take() {
+                    task.process(input, &buffer, fx);
+                }
+                self.read(id, fx);
+                self.work(id, fx);
+            }
+            Timer::Flush(id) => {
+                let Some(task) = self.tasks.get_mut(&id) else { return };
+                task.is_flushing = false;
+                task.outputs.iter_mut().for_each(|output| output.close(None));
+                self.work(id, fx);
+            }
+            Timer::Ring(id) => {
+                let Some(task) = self.tasks.get_mut(&id) else { return };
+                task.ring(fx);
+                self.settle(id, fx);
+            }
+            _ => {} // the coordinator's
+        }
+    }
+
+    /// Says again whatever nobody seems to have heard.
+    fn resend(&mut self, fx: &mut Fx<'_>) {
+        let every = fx.config().resend;
+        fx.arm(Timer::Resend, every);
+        let before = LocalTime(fx.now().0.saturating_sub(every.0));
+        self.tasks.values_mut().for_each(|task| task.launch_again(before, fx));
+        self.fetch(fx);
+        self.tasks.values().for_each(|task| task.tell_reached(fx));
+        for ((checkpoint, task), held) in &self.snapshots {
+            if held.is_kept {
+                self.saved(*checkpoint, *task, fx);
+            } else {
+                self.put(*checkpoint, *task, fx);
+            }
+        }
+    }
+
+    /// A process elsewhere is down: the attempts that need it can not go on.
+    pub(super) fn on_refused(&self, to: NodeId, fx: &mut Fx<'_>) {
+        for of in self.deployments.values() {
+            let tasks = &fx.config().graph(of.savepoints).tasks;
+            let mut there = tasks.iter().zip(of.workers.iter());
+            if there.any(|(task, worker)| task.region == of.region && *worker == to) {
+                let attempt = of.attempt;
+                tell(&Message::Lost { attempt, by_itself: false }, fx);
+            }
+        }
+    }
+
+    /// What it is doing, for pictures: a source that is more than a second behind its log catches up.
+    pub(super) fn standing(&self) -> Standing {
+        let epoch = self.deployments.values().map(|of| of.attempt).max().unwrap_or(0);
+        let rank = match () {
+            () if !self.fetching.is_empty() => "restoring",
+            () if self.tasks.values().any(|task| task.clerk.lag > Span::secs(1)) => "catching-up",
+            () if self.tasks.is_empty() => "idle",
+            () => "working",
+        };
+        Standing { rank, epoch }
+    }
+
+    pub(super) fn view(&self, view: &mut rehearsal_sim::view::View) {
+        let attempts = self.deployments.values().map(|of| of.attempt.to_string());
+        view.field("attempts", attempts.collect::<Vec<_>>().join(" "));
+        super::picture::show(self.tasks.values(), view);
+    }
+}

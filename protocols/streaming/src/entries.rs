@@ -1,0 +1,8 @@
+//! This family's catalog entries. They are statics so that the engine is compiled here only.
+
+use rehearsal_sim::catalog::Entry;
+
+/// The `dataflow` protocol.
+pub static DATAFLOW: Entry = Entry::of::<crate::dataflow::Dataflow>();
+/// The `chandy-lamport` protocol.
+pub static CHANDY_LAMPORT: Entry = Entry::of::<crate::chandy_lamport::ChandyLamport>();

@@ -1,0 +1,71 @@
+//! Chandy-Lamport in the real engine, with and without its bugs.
+
+use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::law::Law;
+use rehearsal_sim::plan::{Load, Order, Watch};
+use rehearsal_sim::random::Chance;
+use rehearsal_sim::record::{Head, Judgement};
+use rehearsal_sim::time::Span;
+use serde_json::{Value, json};
+
+use rehearsal_protocols_testing::{finds, holds_under_faults, plan};
+
+fn entry() -> &'static Entry {
+    &rehearsal_protocols_streaming::entries::CHANDY_LAMPORT
+}
+
+#[test]
+fn it_holds_under_faults() {
+    holds_under_faults(entry(), &[4], &json!({ "resend": "50ms" }));
+}
+
+#[test]
+fn its_bugs_are_found_under_faults() {
+    for bug in (entry().bugs)().iter().filter(|bug| bug.property != "progress") {
+        finds(entry(), &[4], &json!({ "resend": "50ms" }), bug.slug);
+    }
+}
+
+/// A channel whose marker counts for nothing stays open, and no snapshot ends. A calm day shows that.
+#[test]
+fn who_ignores_markers_waits_for_ever() {
+    let mut plan = plan(entry(), &[4], Vec::new());
+    let place = (entry().bugs)().iter().position(|bug| bug.slug == "second-marker-ignored");
+    plan.bugs = vec![place.expect("a bug of this name")];
+    let think = Law::Constant(Span::millis(20));
+    plan.workload.as_mut().expect("it has one").load = Load::Closed { users: 1, think };
+    let head = (entry().run)(&plan, 1, &Watch::QUIET).head;
+    let violated: Vec<&str> = head.violations.iter().map(|one| one.property.as_str()).collect();
+    assert_eq!(violated, ["progress"]);
+    assert_eq!(head.operations.ok, 0);
+}
+
+/// Twenty seconds on a network that loses nothing.
+fn run(config: &Value, order: Order) -> Head {
+    let mut plan = plan(entry(), &[5], Vec::new());
+    plan.network.loss = Chance::NEVER;
+    plan.network.duplicate = Chance::NEVER;
+    plan.network.order = order;
+    plan.config = (entry().configure)(config).expect("a configuration");
+    (entry().run)(&plan, 1, &Watch::QUIET).head
+}
+
+#[test]
+fn a_snapshot_takes_one_marker_for_each_channel() {
+    for (channels, count) in [(json!("complete"), 20), (json!("ring"), 5), (json!("line"), 8)] {
+        let head = run(&json!({ "channels": channels }), Order::Reordering);
+        assert_eq!(head.verdict, Judgement::Pass, "{channels}: {:?}", head.violations);
+        let [snapshots, markers] = ["snapshots", "markers"].map(|name| head.metrics[name]);
+        assert!(snapshots > 100, "{channels}: {snapshots} snapshots");
+        assert_eq!(markers, snapshots * count, "{channels}");
+    }
+}
+
+#[test]
+fn a_network_without_order_is_enough_to_break_it() {
+    let config = json!({ "transport": "network" });
+    let head = run(&config, Order::Fifo);
+    assert_eq!(head.verdict, Judgement::Pass, "{:?}", head.violations);
+    let head = run(&config, Order::Reordering);
+    assert_eq!(head.verdict, Judgement::Fail, "payments overtake markers, and markers payments");
+}

@@ -1,0 +1,235 @@
+//! Jobs in the real engine, with and without failures.
+
+use rehearsal_sim::bug::BugInfo;
+use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::plan::{Fault, Plan, PlannedFault, Target, Watch};
+use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::record::{Head, Judgement};
+use rehearsal_sim::time::{SimTime, Span};
+use serde_json::{Value, json};
+
+use rehearsal_protocols_testing::{plan, shown};
+
+fn entry() -> &'static Entry {
+    &rehearsal_protocols_streaming::entries::DATAFLOW
+}
+const WORKERS: [NodeId; 3] = [NodeId(0), NodeId(1), NodeId(2)];
+const OUTLET: NodeId = NodeId(5);
+
+fn operator(from: &[&str], key: &str, what: Value, parallelism: u64) -> Value {
+    let mut operator = json!({ "from": from, "parallelism": parallelism });
+    operator[key] = what;
+    operator
+}
+
+fn at(millis: u64) -> SimTime {
+    SimTime::ZERO + Span::millis(millis)
+}
+
+/// Ten seconds of words, counted on three workers, of which one crashes at 4.5 s for a second.
+fn job(change: impl FnOnce(&mut Value)) -> Plan {
+    let mut table = json!({
+        "slots": 16, "heartbeat": "1s", "heartbeat_timeout": "5s",
+        "checkpointing": { "interval": "1s" },
+        "operators": {
+            "lines": operator(&[], "source", json!({ "every": "2ms", "records": 5000 }), 2),
+            "words": operator(&["lines"], "split", json!(3), 2),
+            "counts": operator(&["words"], "sum", json!({}), 3),
+            "out": operator(&["counts"], "sink", json!("transactional"), 2),
+        },
+    });
+    change(&mut table);
+    let crash = Fault::Crash(Target::Nodes(vec![WORKERS[1]]));
+    let faults = vec![PlannedFault::once(at(4_500), Some(Span::secs(1)), crash)];
+    let mut plan = plan(entry(), &[3, 1, 1, 1, 0], faults);
+    plan.duration = Span::secs(30);
+    plan.workload = None;
+    plan.expectations.clear();
+    plan.config = (entry().configure)(&table).expect("a job");
+    plan
+}
+
+fn run(plan: &Plan, seed: u64) -> Head {
+    (entry().run)(plan, seed, &Watch::QUIET).head
+}
+
+#[test]
+fn traced_workers_show_the_edges_of_the_job() {
+    let record = (entry().run)(&job(|_| {}), 1, &Watch::TRACED);
+    let told: Vec<String> = (0..3).flat_map(|worker| shown(&record, worker, "edges")).collect();
+    let has = |what: &str| told.iter().any(|edges| edges.split(", ").any(|edge| edge == what));
+    for edge in [">lines.1", "words.2>counts.3 [0/10]"] {
+        assert!(has(edge), "{edge}: {:?}", told.last());
+    }
+    let is_held = |edge: &str| edge.starts_with("words.") && edge.contains("/10] |");
+    assert!(told.iter().any(|edges| edges.split(", ").any(is_held)), "no barrier holds an edge");
+    // With a task for each of many cores the operators have to do.
+    let many = |table: &mut Value| {
+        table["slots"] = json!(64);
+        for operator in ["words", "counts"] {
+            table["operators"][operator]["parallelism"] = json!(12);
+        }
+    };
+    let record = (entry().run)(&job(many), 1, &Watch::TRACED);
+    let edges = shown(&record, 0, "edges").into_iter().map(|edges| edges.split(", ").count());
+    assert!(edges.max() <= Some(32));
+}
+
+/// Runs some seeds, all of which hold and come to their end.
+#[track_caller]
+fn holds(plan: &Plan, seeds: u64) -> Vec<Head> {
+    let heads: Vec<Head> = (0..seeds).map(|seed| run(plan, seed)).collect();
+    for (seed, head) in heads.iter().enumerate() {
+        assert_eq!(head.verdict, Judgement::Pass, "seed {seed}: {:?}", head.violations);
+        assert_eq!(head.metrics["jobs_judged"], 1, "seed {seed}: {:?}", head.metrics);
+    }
+    heads
+}
+
+#[test]
+fn every_word_counts_once_though_a_worker_crashes() {
+    for unaligned in [false, true] {
+        let plan = job(|table| table["checkpointing"]["unaligned"] = json!(unaligned));
+        for head in holds(&plan, 10) {
+            let metric = |name: &str| head.metrics[name];
+            assert_eq!((metric("failures"), metric("results_repeated")), (1, 0));
+            assert_eq!(metric("results"), 15_000);
+            assert!(metric("records_read") > 5000, "some lines are read again");
+        }
+    }
+}
+
+#[test]
+fn at_least_once_counts_some_words_again() {
+    let plan = job(|table| table["checkpointing"]["mode"] = json!("at-least-once"));
+    let heads = holds(&plan, 10);
+    assert!(heads.iter().any(|head| head.metrics["overcounted"] > 0), "some words count twice");
+}
+
+#[test]
+fn without_checkpoints_a_crash_ends_the_job() {
+    let plan = job(|table| table["checkpointing"]["interval"] = json!("0s"));
+    let head = run(&plan, 1);
+    assert_eq!((head.metrics["jobs_failed"], head.metrics["jobs_finished"]), (1, 0));
+}
+
+/// A job with two parts: lines are counted by whoever reads them, as the keys do not have to be brought
+/// together.
+#[test]
+fn only_what_is_connected_starts_again() {
+    let parts = |failover: &str| {
+        let mut plan = job(|table| {
+            table["failover"] = json!(failover);
+            let log = json!({ "every": "2ms", "records": 5000 });
+            table["operators"] = json!({
+                "a": operator(&[], "source", log.clone(), 1),
+                "a-out": operator(&["a"], "sink", json!("plain"), 1),
+                "b": operator(&[], "source", log, 1),
+                "b-out": operator(&["b"], "sink", json!("plain"), 1),
+            });
+        });
+        // Two tasks on n1, one on n2 and one on n3: the first part is on n1 and n2.
+        plan.faults[0].fault = Fault::Crash(Target::Nodes(vec![WORKERS[2]]));
+        let heads = holds(&plan, 5);
+        heads.iter().map(|head| head.metrics["records_read"]).max().unwrap_or(0)
+    };
+    let (region, full) = (parts("region"), parts("full"));
+    assert!(
+        region < full,
+        "{region} records are read where one part starts again, {full} with both"
+    );
+}
+
+#[test]
+fn a_savepoint_is_continued_by_more_tasks_and_fewer() {
+    let plan = job(|table| {
+        table["savepoints"] = json!(["2s", "7s"]);
+        for (name, rescale) in [("lines", [1, 2]), ("counts", [5, 2]), ("out", [1, 3])] {
+            table["operators"][name]["rescale"] = json!(rescale);
+        }
+    });
+    for head in holds(&plan, 10) {
+        assert_eq!((head.metrics["savepoints"], head.metrics["results"]), (2, 15_000));
+    }
+}
+
+#[test]
+fn batches_give_the_same_in_the_end() {
+    let executions =
+        [json!("streaming"), json!({ "micro_batch": { "every": "1s" } }), json!("batch")];
+    for execution in executions {
+        let plan = job(|table| {
+            table["execution"] = execution.clone();
+            let window = json!({ "windows": { "tumbling": "1s" } });
+            table["operators"]["scores"] = operator(&["lines"], "window", window, 2);
+            table["operators"]["out"]["from"] = json!(["counts", "scores"]);
+        });
+        for head in holds(&plan, 3) {
+            assert_eq!((head.metrics["overcounted"], head.metrics["undercounted"]), (0, 0));
+        }
+    }
+}
+
+#[test]
+fn incremental_snapshots_have_everything_in_them() {
+    let plan = job(|table| {
+        table["checkpointing"]["incremental"] = json!(true);
+        table["operators"]["lines"]["source"]["keys"] = json!(2000);
+    });
+    holds(&plan, 10);
+}
+
+/// What makes a bug show itself: operators of every kind, and a day that the bug does not survive.
+fn tempting(slug: &str) -> Plan {
+    let mut plan = job(|table| {
+        let window = json!({ "windows": { "tumbling": "1s" } });
+        let operators = &mut table["operators"];
+        operators["scores"] = operator(&["lines"], "window", window, 2);
+        operators["quiet"] = operator(&["lines"], "silence", json!("100ms"), 2);
+        operators["out"]["from"] = json!(["counts", "scores", "quiet"]);
+        operators["newest"] = operator(&["counts"], "sink", json!("idempotent"), 1);
+        match slug {
+            "sink-assumes-alignment" => {
+                operators["out"]["cost"] = json!("300us");
+                table["checkpointing"]["unaligned"] = json!(true);
+            }
+            "idle-holds-watermark" => {
+                let source = &mut operators["lines"]["source"];
+                source["idle_after"] = json!("300ms");
+                source["pause"] = json!({ "from": "2s", "lasts": "2s" });
+            }
+            "saved-before-flushed" => table["checkpointing"]["interval"] = json!("100ms"),
+            "successor-begins-anew" => table["lease"] = json!("2s"),
+            _ => {}
+        }
+    });
+    if slug == "saved-before-flushed" {
+        // Nobody outside hears the sinks before the crash, nor until all tasks are given up for it: no checkpoint
+        // may be complete meanwhile.
+        let (from, to) = (Target::Nodes(WORKERS.to_vec()), Target::Nodes(vec![OUTLET]));
+        let silence = Fault::OneWay { from, to };
+        plan.faults.push(PlannedFault::once(at(4_000), Some(Span::secs(2)), silence));
+    }
+    if slug == "successor-begins-anew" {
+        // There are two coordinators, and the one that leads dies for good.
+        plan.nodes = rehearsal_protocols_testing::plan(entry(), &[3, 2, 1, 1, 0], Vec::new()).nodes;
+        let crash = Fault::Crash(Target::Nodes(vec![NodeId(3)]));
+        plan.faults = vec![PlannedFault::once(at(4_500), None, crash)];
+    }
+    plan
+}
+
+#[test]
+fn its_bugs_are_found() {
+    for (place, BugInfo { slug, property, .. }) in (entry().bugs)().into_iter().enumerate() {
+        let mut plan = tempting(slug);
+        let head = run(&plan, 0);
+        assert_eq!(head.verdict, Judgement::Pass, "without {slug}: {:?}", head.violations);
+        plan.bugs = vec![place];
+        let is_found = |seed| {
+            let violations = run(&plan, seed).violations;
+            violations.iter().any(|violation| violation.property == property)
+        };
+        assert!((0..50).any(is_found), "{slug} breaks {property} on some seed");
+    }
+}

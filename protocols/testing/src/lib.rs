@@ -1,0 +1,148 @@
+//! Plans and assertions for the tests of the protocol families.
+
+use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::law::{KeyLaw, Law};
+use rehearsal_sim::plan::{
+    Clock, Disk, Expect, Expectation, Fault, Load, Network, Plan, PlannedFault, PlannedNode,
+    Processor, Target, Watch, Workload,
+};
+use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::random::Chance;
+use rehearsal_sim::record::{Judgement, Record};
+use rehearsal_sim::time::{SimTime, Span};
+use serde_json::Value;
+
+/// Twenty seconds of a cluster with default parameters under a light load, on a network that loses,
+/// doubles and reorders messages, checked for linearizability. Many keys keep the number of operations
+/// that are open on one key small through an outage, and so the check cheap.
+pub fn plan(entry: &Entry, counts: &[u32], faults: Vec<PlannedFault>) -> Plan {
+    let exponential = |mean| Law::Exponential { mean };
+    let expectation = |text: &str, expect| Expectation { text: text.into(), expect, during: None };
+    Plan {
+        scenario: format!("{}/test", entry.name),
+        title: "a test".to_owned(),
+        seed: 1,
+        duration: Span::secs(20),
+        nodes: nodes(entry, counts),
+        network: Network {
+            latency: exponential(Span::millis(2)),
+            loss: Chance::from_f64(0.02).unwrap(),
+            duplicate: Chance::from_f64(0.02).unwrap(),
+            ..Network::default()
+        },
+        processor: Processor::default(),
+        clock: Clock::default(),
+        disk: Disk::new(exponential(Span::millis(2))),
+        workload: Some(Workload {
+            load: Load::Open { gap: exponential(Span::millis(10)) },
+            keys: KeyLaw::Uniform { count: 64 },
+            hot: None,
+            size: None,
+            mix: (0..entry.operations.len()).map(|kind| (kind, 1)).collect(),
+            start: SimTime::ZERO + Span::secs(1),
+            stop: Some(SimTime::ZERO + Span::secs(18)),
+        }),
+        faults,
+        heal: None,
+        ends_on: None,
+        expectations: vec![
+            expectation("linearizable = true", Expect::Linearizable),
+            expectation("progress = true", Expect::Progress),
+        ],
+        config: (entry.configure)(&serde_json::json!({})).unwrap(),
+        bugs: Vec::new(),
+        supervisor: rehearsal_sim::plan::Supervisor::default(),
+        limits: rehearsal_sim::plan::Limits::default(),
+        laws: rehearsal_sim::simulation::Laws::default(),
+    }
+}
+
+fn nodes(entry: &Entry, counts: &[u32]) -> Vec<PlannedNode> {
+    let roles = (entry.roles)();
+    let named = |(role, count): (usize, &u32)| {
+        let prefix = if role == 0 { "n" } else { roles[role].singular };
+        (1..=*count).map(|n| PlannedNode::new(format!("{prefix}{n}"), role)).collect::<Vec<_>>()
+    };
+    counts.iter().enumerate().flat_map(named).collect()
+}
+
+/// All values that a node showed in a field, in order.
+pub fn shown(record: &Record, node: u32, field: &str) -> Vec<String> {
+    let rows = record.trace.to_rows().into_iter().filter(|row| row.node == Some(node));
+    let changes = rows.flat_map(|row| row.changes).filter(|change| change.field == field);
+    changes.filter_map(|change| change.to).collect()
+}
+
+/// Twenty seconds on which servers crash one after the other, a client is paused now and then, and
+/// one message in ten is lost and one doubled. Four applications wait for their answers before they ask
+/// again, which keeps histories cheap to check.
+fn faulty_plan(entry: &Entry, counts: &[u32], config: &Value) -> Plan {
+    let millis = |at: u32| SimTime::ZERO + Span::millis(at.into());
+    let nodes = |id| Target::Nodes(vec![NodeId(id)]);
+    let crash = |n: u32| {
+        let fault = Fault::Crash(nodes(n % counts[0]));
+        PlannedFault::once(millis(2_000 + n * 370), Some(Span::millis(60)), fault)
+    };
+    let pause = |n: u32| {
+        let fault = Fault::Pause(nodes(counts.iter().sum::<u32>() - 1));
+        PlannedFault::once(millis(2_100 + n * 1_500), Some(Span::millis(700)), fault)
+    };
+    let mut plan = plan(entry, counts, (0..36).map(crash).chain((0..9).map(pause)).collect());
+    plan.config = (entry.configure)(config).unwrap();
+    plan.network.loss = Chance::from_f64(0.1).unwrap();
+    plan.network.duplicate = Chance::from_f64(0.1).unwrap();
+    let workload = plan.workload.as_mut().expect("it has one");
+    workload.load = Load::Closed { users: 4, think: Law::Exponential { mean: Span::millis(20) } };
+    workload.keys = KeyLaw::Uniform { count: 4 };
+    plan
+}
+
+/// The protocol passes under heavy faults, and the runs reach all of its probes.
+#[track_caller]
+pub fn holds_under_faults(entry: &Entry, counts: &[u32], config: &Value) {
+    let plan = faulty_plan(entry, counts, config);
+    let mut hits = std::collections::BTreeMap::new();
+    for seed in 0..10 {
+        let head = (entry.run)(&plan, seed, &Watch::QUIET).head;
+        assert_eq!(head.verdict, Judgement::Pass, "seed {seed}: {:?}", head.violations);
+        assert!(head.operations.ok > 50, "seed {seed}: {:?}", head.operations);
+        for probe in entry.probes {
+            *hits.entry(probe.name).or_insert(0) += head.metrics[probe.name];
+        }
+    }
+    assert!(hits.values().all(|times| *times > 0), "{hits:?}");
+}
+
+/// With the bug planted, at least one of a hundred seeds violates its property.
+#[track_caller]
+pub fn finds(entry: &Entry, counts: &[u32], config: &Value, slug: &str) {
+    let mut plan = faulty_plan(entry, counts, config);
+    let place = (entry.bugs)().iter().position(|bug| bug.slug == slug).expect("a bug of this name");
+    plan.bugs = vec![place];
+    let property = (entry.bugs)()[place].property;
+    let found = (0..100).any(|seed| {
+        let violations = (entry.run)(&plan, seed, &Watch::QUIET).head.violations;
+        violations.iter().any(|found| found.property == property)
+    });
+    assert!(found, "{slug} breaks {property} with none of a hundred seeds");
+}
+
+/// A fault by its milliseconds.
+pub fn fault(at_ms: u64, lasts_ms: u64, fault: Fault) -> PlannedFault {
+    let at = SimTime::ZERO + Span::millis(at_ms);
+    PlannedFault::once(at, Some(Span::millis(lasts_ms)), fault)
+}
+
+/// Leaders and followers crash, are paused and are cut off, one after the other.
+pub fn leader_faults() -> Vec<PlannedFault> {
+    let ids = |ids: &[u32]| ids.iter().map(|id| Target::Nodes(vec![NodeId(*id)])).collect();
+    vec![
+        fault(3_000, 1_500, Fault::Crash(Target::Leader)),
+        fault(6_000, 1_000, Fault::Pause(Target::Leader)),
+        fault(8_000, 1_500, Fault::Partition(vec![vec![Target::Leader], vec![Target::Followers]])),
+        fault(10_500, 500, Fault::Crash(Target::Followers)),
+        fault(11_500, 1_000, Fault::OneWay { from: Target::Followers, to: Target::Leader }),
+        fault(13_000, 1_500, Fault::Partition(vec![ids(&[0, 1]), ids(&[2])])),
+        fault(15_000, 700, Fault::Crash(Target::Nodes(vec![NodeId(0), NodeId(1), NodeId(2)]))),
+    ]
+}
