@@ -6,7 +6,8 @@ use super::frontier;
 use super::problem::{NEVER, Op, Problem, Rule};
 use super::sweep::{Judge, Plan, SweepAnswer};
 use super::zones;
-use rehearsal_core::history::Call;
+use crate::linearizable::erased::{Call, Model, erase_all, model};
+use rehearsal_core::history;
 use rehearsal_core::service::{Outcome, Sequential};
 use rehearsal_core::time::SimTime;
 
@@ -41,19 +42,16 @@ pub(super) enum Decision {
 }
 
 /// Judges one object.
-pub(super) fn decide<M: Sequential>(
-    calls: &[&Call<M::Operation, M::Reply>],
-    budget: Budget,
-) -> (Decision, Engine) {
+pub(super) fn decide(model: Model, calls: &[Call], budget: Budget) -> (Decision, Engine) {
     // Monitors and zones look at each operation once, and that is what they cost.
     let price = |decision| match calls.len() as u64 > budget.configurations {
         true => Decision::Exhausted { event: 0 },
         false => decision,
     };
-    if let Some(known) = monitor::decide::<M>(calls) {
+    if let Some(known) = monitor::decide_erased(model, calls) {
         return (price(Decision::from(known == monitor::Decision::Holds)), Engine::Monitor);
     }
-    let mut problem = Problem::<M>::new(calls);
+    let mut problem = Problem::new(model, calls);
     if let Some(holds) = zones::decide(&problem.ops, problem.states(), problem.initial) {
         return (price(Decision::from(holds)), Engine::Zones);
     }
@@ -63,7 +61,7 @@ pub(super) fn decide<M: Sequential>(
         frontier::Answer::Breaks { .. } => return (Decision::Breaks, Engine::Frontier),
         frontier::Answer::Exhausted { .. } | frontier::Answer::Wide => {}
     }
-    let decision = match sweep::<M>(calls, budget) {
+    let decision = match sweep(model, calls, budget) {
         SweepAnswer::Holds => Decision::Holds,
         SweepAnswer::Breaks { .. } => Decision::Breaks,
         SweepAnswer::Exhausted { event } => Decision::Exhausted { event },
@@ -79,23 +77,19 @@ impl From<bool> for Decision {
 
 /// The first of the calls, those of one object without an order, that can not be placed by its end;
 /// `None` if the budget ends before that is known.
-pub(super) fn blame<M: Sequential>(
-    calls: &[&Call<M::Operation, M::Reply>],
-    engine: Engine,
-    budget: Budget,
-) -> Option<usize> {
-    let mut problem = Problem::<M>::new(calls);
+pub(super) fn blame(model: Model, calls: &[Call], engine: Engine, budget: Budget) -> Option<usize> {
+    let mut problem = Problem::new(model, calls);
     if engine == Engine::Monitor {
-        return blame_by_prefixes::<M>(calls, budget);
+        return blame_by_prefixes(model, calls, budget);
     }
     let by_zones = (engine == Engine::Zones).then(|| blame_by_zones(&problem)).flatten();
     by_zones
         .or_else(|| blame_by_frontier(&mut problem, budget))
-        .or_else(|| blame_by_prefixes::<M>(calls, budget))
+        .or_else(|| blame_by_prefixes(model, calls, budget))
 }
 
-fn sweep<M: Sequential>(calls: &[&Call<M::Operation, M::Reply>], budget: Budget) -> SweepAnswer {
-    let plan = Plan::<M>::new(calls);
+fn sweep(model: Model, calls: &[Call], budget: Budget) -> SweepAnswer {
+    let plan = Plan::new(model, calls);
     Judge::new(&plan, budget).decide()
 }
 
@@ -130,7 +124,7 @@ fn beginning(ops: &[Op], until: (u64, u32)) -> Vec<Op> {
     ops.iter().filter_map(cut).collect()
 }
 
-fn blame_by_zones<M: Sequential>(problem: &Problem<M>) -> Option<usize> {
+fn blame_by_zones(problem: &Problem) -> Option<usize> {
     let mut ends: Vec<(u64, u32)> =
         problem.ops.iter().filter(|op| !op.is_pending()).map(|op| (op.ended, op.source)).collect();
     ends.sort();
@@ -141,7 +135,7 @@ fn blame_by_zones<M: Sequential>(problem: &Problem<M>) -> Option<usize> {
     usize::try_from(ends[first].1).ok()
 }
 
-fn blame_by_frontier<M: Sequential>(problem: &mut Problem<M>, budget: Budget) -> Option<usize> {
+fn blame_by_frontier(problem: &mut Problem, budget: Budget) -> Option<usize> {
     let mut purse = budget.configurations / SHARE;
     match frontier::decide(problem, &mut purse) {
         frontier::Answer::Breaks { op } => usize::try_from(problem.ops[op].source).ok(),
@@ -150,10 +144,7 @@ fn blame_by_frontier<M: Sequential>(problem: &mut Problem<M>, budget: Budget) ->
 }
 
 /// For engines that tell nothing but yes or no.
-fn blame_by_prefixes<M: Sequential>(
-    calls: &[&Call<M::Operation, M::Reply>],
-    budget: Budget,
-) -> Option<usize> {
+fn blame_by_prefixes(model: Model, calls: &[Call], budget: Budget) -> Option<usize> {
     let mut ends: Vec<(SimTime, usize)> = calls
         .iter()
         .enumerate()
@@ -163,7 +154,7 @@ fn blame_by_prefixes<M: Sequential>(
     ends.sort();
     let first = first_broken(ends.len(), |index| {
         let (until, _) = ends[index];
-        let open: Vec<Call<M::Operation, M::Reply>> = calls
+        let open: Vec<Call> = calls
             .iter()
             .enumerate()
             .filter(|(_, call)| call.called <= until && call.outcome != Outcome::Failed)
@@ -171,15 +162,14 @@ fn blame_by_prefixes<M: Sequential>(
                 let is_due = matches!(call.outcome, Outcome::Ok(_))
                     && (call.ended.unwrap_or(SimTime(u64::MAX)).max(call.called), number)
                         <= ends[index];
-                let mut call = (*call).clone();
+                let mut call = call.clone();
                 if !is_due {
                     (call.ended, call.outcome) = (None, Outcome::Unknown);
                 }
                 call
             })
             .collect();
-        let refs: Vec<_> = open.iter().collect();
-        match decide::<M>(&refs, budget).0 {
+        match decide(model, &open, budget).0 {
             Decision::Holds => Some(false),
             Decision::Breaks => Some(true),
             Decision::Exhausted { .. } => None,
@@ -191,10 +181,10 @@ fn blame_by_prefixes<M: Sequential>(
 /// Whether one object's share of a history has an order, and which engine knew; `None` if the budget
 /// ended before.
 pub fn decided<M: Sequential>(
-    calls: &[&Call<M::Operation, M::Reply>],
+    calls: &[&history::Call<M::Operation, M::Reply>],
     budget: Budget,
 ) -> (Option<bool>, Engine) {
-    let (decision, engine) = decide::<M>(calls, budget);
+    let (decision, engine) = decide(model::<M>(), &erase_all(calls), budget);
     let is_known = match decision {
         Decision::Holds => Some(true),
         Decision::Breaks => Some(false),
@@ -207,26 +197,30 @@ pub fn decided<M: Sequential>(
 /// that can not tell. For tests that compare them.
 pub fn decided_by<M: Sequential>(
     engine: Engine,
-    calls: &[&Call<M::Operation, M::Reply>],
+    calls: &[&history::Call<M::Operation, M::Reply>],
     budget: Budget,
 ) -> Option<bool> {
+    decide_with(model::<M>(), engine, &erase_all(calls), budget)
+}
+
+fn decide_with(model: Model, engine: Engine, calls: &[Call], budget: Budget) -> Option<bool> {
     match engine {
         Engine::Monitor => {
-            monitor::decide::<M>(calls).map(|known| known == monitor::Decision::Holds)
+            monitor::decide_erased(model, calls).map(|known| known == monitor::Decision::Holds)
         }
         Engine::Zones => {
-            let problem = Problem::<M>::new(calls);
+            let problem = Problem::new(model, calls);
             zones::decide(&problem.ops, problem.states(), problem.initial)
         }
         Engine::Frontier => {
             let mut purse = budget.configurations;
-            match frontier::decide(&mut Problem::<M>::new(calls), &mut purse) {
+            match frontier::decide(&mut Problem::new(model, calls), &mut purse) {
                 frontier::Answer::Holds => Some(true),
                 frontier::Answer::Breaks { .. } => Some(false),
                 frontier::Answer::Exhausted { .. } | frontier::Answer::Wide => None,
             }
         }
-        Engine::Sweep => match sweep::<M>(calls, budget) {
+        Engine::Sweep => match sweep(model, calls, budget) {
             SweepAnswer::Holds => Some(true),
             SweepAnswer::Breaks { .. } => Some(false),
             SweepAnswer::Exhausted { .. } => None,

@@ -9,6 +9,7 @@ struct Fixed(u64);
 
 impl Fixed {
     /// The last word is left as it is, so that values that follow each other are neighbours.
+    #[inline]
     fn mix(&mut self, word: u64) {
         self.0 = self.0.rotate_left(26).wrapping_mul(SCATTER) ^ word;
     }
@@ -17,9 +18,11 @@ impl Fixed {
 const SCATTER: u64 = 0x9e37_79b9_7f4a_7c15;
 
 impl Hasher for Fixed {
+    #[inline]
     fn finish(&self) -> u64 {
         self.0
     }
+    #[inline]
     fn write(&mut self, bytes: &[u8]) {
         let mut words = bytes.chunks_exact(8);
         for word in &mut words {
@@ -29,15 +32,19 @@ impl Hasher for Fixed {
             self.mix(u64::from(*byte));
         }
     }
+    #[inline]
     fn write_u8(&mut self, n: u8) {
         self.mix(u64::from(n));
     }
+    #[inline]
     fn write_u32(&mut self, n: u32) {
         self.mix(u64::from(n));
     }
+    #[inline]
     fn write_u64(&mut self, n: u64) {
         self.mix(n);
     }
+    #[inline]
     fn write_usize(&mut self, n: usize) {
         self.mix(n as u64);
     }
@@ -149,13 +156,14 @@ impl<T: Hash + Eq> Interner<T> {
     }
 }
 
-fn hash<T: Hash>(item: &T) -> u64 {
+pub(super) fn hash<T: Hash>(item: &T) -> u64 {
     let mut hasher = Fixed::default();
     item.hash(&mut hasher);
     hasher.finish()
 }
 
 /// The lower half.
+#[inline]
 fn index(word: u64) -> u32 {
     u32::try_from(word & NUMBER).expect("masked to 32 bits")
 }

@@ -31,21 +31,24 @@
 //! [`versions`].
 
 mod decide;
+pub(crate) mod erased;
 mod explain;
 mod frontier;
 mod intern;
 mod online;
 mod problem;
 mod sweep;
+mod table;
 mod versions;
 mod zones;
 
 use super::alike::alike;
+use crate::linearizable::erased::{Call, Model, erase, model};
 
 use self::decide::{Decision, blame, decide};
 use self::sweep::{Event, NEVER, Op, Plan};
 use super::{Explanation, Verdict};
-use rehearsal_core::history::{Call, History};
+use rehearsal_core::history::History;
 use rehearsal_core::service::{Operation, Sequential, Service};
 
 pub use self::decide::{Engine, decided, decided_by};
@@ -83,12 +86,22 @@ pub fn linearizable_by<M: Sequential>(
     budget: Budget,
 ) -> Verdict {
     let objects: Vec<u64> = history.calls.iter().map(|call| object(&call.operation)).collect();
+    check_objects(model::<M>(), &objects, &|place| erase(&history.calls[place]), budget)
+}
+
+/// Checks a history whose n-th call is `call(n)` and works on `objects[n]`.
+fn check_objects<'h>(
+    model: Model,
+    objects: &[u64],
+    call: &dyn Fn(usize) -> Call<'h>,
+    budget: Budget,
+) -> Verdict {
     let mut earliest: Option<Explanation> = None;
     let mut gave_up = None;
     for places in alike((0..objects.len()).collect(), &|a, b| objects[a].cmp(&objects[b])) {
         let object = objects[places[0]];
-        let calls: Vec<_> = places.into_iter().map(|place| &history.calls[place]).collect();
-        match judge::<M>(object, &calls, budget) {
+        let calls: Vec<_> = places.into_iter().map(call).collect();
+        match judge(model, object, &calls, budget) {
             Verdict::Pass => {}
             Verdict::Fail(found) => {
                 if earliest.as_ref().is_none_or(|known| found.at_ns < known.at_ns) {
@@ -106,34 +119,30 @@ pub fn linearizable_by<M: Sequential>(
 }
 
 /// Judges one object.
-fn judge<M: Sequential>(
-    object: u64,
-    calls: &[&Call<M::Operation, M::Reply>],
-    budget: Budget,
-) -> Verdict {
-    let (decision, engine) = decide::<M>(calls, budget);
+fn judge(model: Model, object: u64, calls: &[Call], budget: Budget) -> Verdict {
+    let (decision, engine) = decide(model, calls, budget);
     match decision {
         Decision::Holds => Verdict::Pass,
         Decision::Exhausted { event } => Verdict::Inconclusive(format!(
             "the budget of {} configurations ended before object {object} was judged: {}",
             budget.configurations,
-            how_far(&Plan::<M>::new(calls), event),
+            how_far(&Plan::new(model, calls), event),
         )),
         Decision::Breaks => {
-            let blamed = blame::<M>(calls, engine, budget);
-            Verdict::Fail(explain::explain::<M>(object, calls, blamed))
+            let blamed = blame(model, calls, engine, budget);
+            Verdict::Fail(explain::explain(model, object, calls, blamed))
         }
     }
 }
 
 /// How far a sweep got, in words.
-fn how_far<M: Sequential>(plan: &Plan<M>, event: usize) -> String {
+fn how_far(plan: &Plan, event: usize) -> String {
     let returns =
         |events: &[Event]| events.iter().filter(|e| matches!(e, Event::Return(_))).count();
     let Some(&reached) = plan.events.get(event) else {
         return "nothing of it was placed".to_owned();
     };
-    let is_open = |op: &&Op<M>| op.called <= event && op.returned >= event && op.returned != NEVER;
+    let is_open = |op: &&Op| op.called <= event && op.returned >= event && op.returned != NEVER;
     let open = plan.ops.iter().filter(is_open).count();
     let (Event::Return(op) | Event::Call(op)) = reached;
     let call = plan.ops[op].call;

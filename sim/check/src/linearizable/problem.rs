@@ -1,19 +1,23 @@
 //! One object's share of a history, in numbers: what the fast engines work on.
 
+use std::hash::{Hash, Hasher};
+
 use super::intern::{Interner, Memo};
+use super::table::{Class, INITIAL, StateTable};
 use super::versions::Versions;
-use rehearsal_core::history::Call;
-use rehearsal_core::service::{Accepts, Outcome, Sequential};
+use crate::linearizable::erased::{Call, Model, State, Value};
+
+use rehearsal_core::service::Outcome;
 
 /// The number of a state that stands for every state that no reply of the history depends on.
 pub(super) const UNSEEN: u32 = 0;
 
-/// At most this many questions to [`Sequential::origins`] for one object.
+/// At most this many questions to `Sequential::origins` for one object.
 const QUESTIONS: usize = 1_000_000;
 
 /// What an operation may do, and must reply, in numbers of states.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Rule {
+pub(crate) enum Rule {
     /// Its reply is possible nowhere.
     Never,
     /// Gives its reply in this state only, and leaves it.
@@ -69,9 +73,9 @@ impl Op {
 }
 
 /// An operation with the reply it must give, for the model to be asked about.
-pub(super) struct Symbol<'h, M: Sequential> {
-    operation: &'h M::Operation,
-    reply: Option<&'h M::Reply>,
+pub(super) struct Symbol<'h> {
+    operation: &'h dyn Value,
+    reply: Option<&'h dyn Value>,
     pub(super) is_read: bool,
     /// Gives its reply everywhere.
     pub(super) is_legal: bool,
@@ -87,18 +91,26 @@ enum Known {
     Versions(Versions),
 }
 
-/// What an operation and its reply are to the interner.
-type Key<'h, M> = (&'h <M as Sequential>::Operation, Option<&'h <M as Sequential>::Reply>);
+/// Identifies a symbol: an operation and its reply.
+#[derive(PartialEq, Eq)]
+struct Key<'h>(&'h dyn Value, Option<&'h dyn Value>);
+
+impl Hash for Key<'_> {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        hasher.write_u64(self.1.map_or(0, Value::fingerprint));
+        hasher.write_u64(self.0.fingerprint());
+    }
+}
 
 /// One object's share of a history.
-pub(super) struct Problem<'h, M: Sequential> {
+pub(super) struct Problem<'h> {
     pub(super) ops: Vec<Op>,
-    /// The numbers are one less than those in rules.
-    states: Interner<M::State>,
+    model: Model,
+    states: Box<dyn StateTable>,
     /// Whether some reply depends on the state, by number.
     pub(super) wanted: Vec<bool>,
-    pub(super) symbols: Vec<Symbol<'h, M>>,
-    names: Interner<Key<'h, M>>,
+    pub(super) symbols: Vec<Symbol<'h>>,
+    names: Interner<Key<'h>>,
     /// Answers of the model: one more than a state, or zero.
     memo: Memo,
     pub(super) initial: u32,
@@ -109,140 +121,79 @@ pub(super) struct Problem<'h, M: Sequential> {
     can_wait: bool,
 }
 
-impl<'h, M: Sequential> Problem<'h, M> {
+impl<'h> Problem<'h> {
     /// Leaves out what certainly had no effect, and what can always be placed and changes nothing.
-    pub(super) fn new(calls: &[&'h Call<M::Operation, M::Reply>]) -> Problem<'h, M> {
+    pub(super) fn new(model: Model, calls: &'h [Call<'h>]) -> Problem<'h> {
         let mut problem = Problem {
             ops: Vec::with_capacity(calls.len()),
-            states: Interner::with_capacity(calls.len() / 2),
-            wanted: vec![false],
+            model,
+            states: model.table(calls.len() / 2),
+            wanted: vec![false; 2],
             symbols: Vec::new(),
             names: Interner::default(),
             memo: Memo::default(),
-            initial: 0,
+            initial: INITIAL,
             is_told: true,
             known: Known::All,
             can_wait: false,
         };
-        problem.initial = problem.number(M::initial());
         for (source, call) in (0..).zip(calls) {
             problem.add(source, call);
         }
         problem
     }
 
-    /// Adds one call; gives its number, unless it is of no account.
-    pub(super) fn add(
-        &mut self,
-        source: u32,
-        call: &'h Call<M::Operation, M::Reply>,
-    ) -> Option<usize> {
-        let is_read = M::is_read(&call.operation);
-        let reply = match &call.outcome {
+    fn add(&mut self, source: u32, call: &Call<'h>) {
+        let reply = match call.outcome {
             Outcome::Ok(reply) => Some(reply),
-            Outcome::Failed => return None,
-            Outcome::Unknown if is_read => return None,
+            Outcome::Failed => return,
             Outcome::Unknown => None,
         };
-        let rule = match reply {
-            Some(reply) => self.rule(&call.operation, reply, is_read)?,
-            None => self.pending(&call.operation)?,
+        let rule = match self.states.classify(call.operation, reply) {
+            Class::Irrelevant => return,
+            Class::Rule(rule) => rule,
+            Class::AlwaysLegal => self.symbol(call.operation, reply, true),
+            Class::Opaque => {
+                self.is_told = false;
+                self.symbol(call.operation, reply, false)
+            }
         };
+        if let Rule::Read(from) | Rule::Refuse(from) | Rule::Swap(from, _) | Rule::Maybe(from, _) =
+            rule
+        {
+            *self.track(from) = true;
+        }
+        if let Rule::Blind(to) | Rule::Swap(_, to) | Rule::Maybe(_, to) = rule {
+            self.track(to);
+        }
         let called = call.called.0.min(LAST);
         let ended = match reply {
             Some(_) => call.ended.map_or(LAST, |ended| ended.0.clamp(called, LAST)),
             None => NEVER,
         };
         self.ops.push(Op { rule, source, called, ended });
-        Some(self.ops.len() - 1)
-    }
-
-    fn rule(
-        &mut self,
-        operation: &'h M::Operation,
-        reply: &'h M::Reply,
-        is_read: bool,
-    ) -> Option<Rule> {
-        if M::is_always_legal(operation) {
-            let (after, given) = M::apply(&M::initial(), operation);
-            return Some(match given == *reply {
-                false => Rule::Never,
-                true if M::is_blind_write(operation) => Rule::Blind(self.number(after)),
-                true => self.symbol(operation, Some(reply), true),
-            });
-        }
-        match M::accepts(operation, reply) {
-            Accepts::Unknown => {
-                self.is_told = false;
-                Some(self.symbol(operation, Some(reply), false))
-            }
-            Accepts::Nowhere => Some(Rule::Never),
-            Accepts::In(state) => Some(self.only(state, operation, reply, is_read)),
-            Accepts::Everywhere if is_read => None,
-            Accepts::Everywhere => Some(self.symbol(operation, Some(reply), true)),
-            Accepts::NotIn(state) => Some(Rule::Refuse(self.want(state))),
-        }
-    }
-
-    /// The rule of an operation that gives its reply in one state only.
-    fn only(
-        &mut self,
-        state: M::State,
-        operation: &M::Operation,
-        reply: &M::Reply,
-        is_read: bool,
-    ) -> Rule {
-        if is_read {
-            return Rule::Read(self.want(state));
-        }
-        let (after, given) = M::apply(&state, operation);
-        if given != *reply {
-            return Rule::Never;
-        }
-        let from = self.want(state);
-        match self.number(after) {
-            to if to == from => Rule::Read(from),
-            to => Rule::Swap(from, to),
-        }
-    }
-
-    /// The rule of an operation whose reply nobody knows.
-    fn pending(&mut self, operation: &'h M::Operation) -> Option<Rule> {
-        if M::is_blind_write(operation) {
-            return Some(Rule::Blind(self.number(M::apply(&M::initial(), operation).0)));
-        }
-        let Some((from, to)) = M::swaps(operation) else {
-            return Some(self.symbol(operation, None, true));
-        };
-        (from != to).then(|| Rule::Maybe(self.want(from), self.number(to)))
     }
 
     fn symbol(
         &mut self,
-        operation: &'h M::Operation,
-        reply: Option<&'h M::Reply>,
+        operation: &'h dyn Value,
+        reply: Option<&'h dyn Value>,
         is_legal: bool,
     ) -> Rule {
-        let number = self.names.number((operation, reply));
+        let number = self.names.number(Key(operation, reply));
         if number as usize == self.symbols.len() {
-            let is_read = M::is_read(operation);
+            let is_read = self.model.is_read(operation);
             self.symbols.push(Symbol { operation, reply, is_read, is_legal });
         }
         Rule::Apply(number)
     }
 
-    fn number(&mut self, state: M::State) -> u32 {
-        let number = self.states.number(state) + 1;
-        if number as usize == self.wanted.len() {
+    /// A state's entry in `wanted`. Must be called for each state that the table numbers, in order.
+    fn track(&mut self, state: u32) -> &mut bool {
+        if state as usize == self.wanted.len() {
             self.wanted.push(false);
         }
-        number
-    }
-
-    fn want(&mut self, state: M::State) -> u32 {
-        let number = self.number(state);
-        self.wanted[number as usize] = true;
-        number
+        &mut self.wanted[state as usize]
     }
 
     /// How many numbers of states are in use.
@@ -254,8 +205,13 @@ impl<'h, M: Sequential> Problem<'h, M> {
     }
 
     /// The state behind a number, before states were closed.
-    pub(super) fn state(&self, number: u32) -> &M::State {
-        self.states.get(number - 1)
+    pub(super) fn state(&self, number: u32) -> State {
+        self.states.get(number)
+    }
+
+    /// The same as a sequence; empty if the model has none.
+    pub(super) fn sequence(&self, state: u32) -> &[u64] {
+        self.states.sequence(state).unwrap_or_default()
     }
 
     /// Whether all states that no reply depends on are one.
@@ -286,8 +242,9 @@ impl<'h, M: Sequential> Problem<'h, M> {
             .filter(|(_, symbol)| symbol.is_legal && !symbol.is_read)
             .map(|(number, _)| number)
             .collect();
-        let appends = |&symbol: &u32| M::appends(self.symbols[symbol as usize].operation).is_some();
-        let is_sequence = M::sequence(&M::initial()).is_some();
+        let appends =
+            |&symbol: &u32| self.model.appends(self.symbols[symbol as usize].operation).is_some();
+        let is_sequence = self.states.sequence(INITIAL).is_some();
         let is_all = !inner.is_empty() && inner.len() == self.symbols.len();
         if is_sequence && is_all && inner.iter().all(appends) {
             self.close_versions();
@@ -310,19 +267,14 @@ impl<'h, M: Sequential> Problem<'h, M> {
             if inner.is_empty() || index == list.len() {
                 break;
             }
-            let after = self.states.get(list[index] - 1).clone();
             questions += inner.len();
             if questions > QUESTIONS {
                 return None;
             }
             for &symbol in inner {
                 let operation = self.symbols[symbol as usize].operation;
-                for origin in M::origins(operation, &after)? {
-                    if origin == after || M::apply(&origin, operation).0 != after {
-                        continue;
-                    }
-                    let origin = self.number(origin);
-                    if !std::mem::replace(&mut self.wanted[origin as usize], true) {
+                for origin in self.states.origins(operation, list[index])? {
+                    if !std::mem::replace(self.track(origin), true) {
                         list.push(origin);
                     }
                 }
@@ -332,14 +284,14 @@ impl<'h, M: Sequential> Problem<'h, M> {
     }
 
     fn close_versions(&mut self) {
-        let sequence = |state: u32| M::sequence(self.states.get(state - 1)).unwrap_or_default();
+        let sequence = |state: u32| self.sequence(state);
         let seen = (1..).zip(&self.wanted[1..]).filter(|(_, is)| **is);
         let mut versions = Versions::new(seen.map(|(state, _)| sequence(state)));
         let names: Vec<u32> = std::iter::once(UNSEEN)
-            .chain((1..).take(self.states.len()).map(|state| versions.find(sequence(state))))
+            .chain((1..).take(self.wanted.len() - 1).map(|state| versions.find(sequence(state))))
             .collect();
         for symbol in &self.symbols {
-            versions.add(M::appends(symbol.operation).unwrap_or_default());
+            versions.add(self.model.appends(symbol.operation).unwrap_or_default());
         }
         self.rename(|state| names[state as usize]);
         self.known = Known::Versions(versions);
@@ -371,14 +323,8 @@ impl<'h, M: Sequential> Problem<'h, M> {
 
     fn apply(&mut self, state: u32, symbol: u32) -> Option<u32> {
         let what = &self.symbols[symbol as usize];
-        let (after, given) = M::apply(self.states.get(state - 1), what.operation);
-        if what.reply.is_some_and(|must| *must != given) {
-            return None;
-        }
-        if !self.is_closed() {
-            return Some(self.number(after));
-        }
-        let number = self.states.find(&after).map_or(UNSEEN, |number| number + 1);
-        Some(if self.wanted[number as usize] { number } else { UNSEEN })
+        let grow = !self.is_closed();
+        let next = self.states.step(state, what.operation, what.reply, grow)?;
+        Some(if *self.track(next) || grow { next } else { UNSEEN })
     }
 }

@@ -1,8 +1,9 @@
 //! The operations of one object as acts with positions.
 
 use crate::act::{Act, Kind};
-use rehearsal_core::history::Call;
-use rehearsal_core::service::{Outcome, Sequential};
+use crate::linearizable::erased::{Call, Model};
+
+use rehearsal_core::service::Outcome;
 use rehearsal_core::time::SimTime;
 
 /// The position of a return that never comes.
@@ -49,7 +50,7 @@ pub(super) struct Deeds {
 impl Deeds {
     /// Reads the acts; `None` if an operation is no act, or they belong to several kinds of object.
     /// Leaves out what had no effect and the reads whose reply nobody knows.
-    pub(super) fn read<M: Sequential>(calls: &[&Call<M::Operation, M::Reply>]) -> Option<Deeds> {
+    pub(super) fn read(model: Model, calls: &[Call]) -> Option<Deeds> {
         if u32::try_from(calls.len()).ok()? >= NEVER / 2 {
             return None;
         }
@@ -57,13 +58,13 @@ impl Deeds {
         let mut called = Vec::with_capacity(calls.len());
         let mut returned = Vec::with_capacity(calls.len());
         for call in calls {
-            let reply = match &call.outcome {
+            let reply = match call.outcome {
                 Outcome::Ok(reply) => Some(reply),
                 Outcome::Failed => continue,
-                Outcome::Unknown if M::is_read(&call.operation) => continue,
+                Outcome::Unknown if model.is_read(call.operation) => continue,
                 Outcome::Unknown => None,
             };
-            let act = M::act(&call.operation, reply)?;
+            let act = model.act(call.operation, reply)?;
             let number = u32::try_from(list.len()).ok()?;
             called.push((call.called, number));
             if reply.is_some() {

@@ -33,7 +33,8 @@ mod stack;
 use self::container::Container;
 use self::deeds::Deeds;
 use super::act::{Kind, Order};
-use rehearsal_core::history::Call;
+use crate::linearizable::erased::{Call, Model, erase_all, model};
+use rehearsal_core::history;
 use rehearsal_core::service::Sequential;
 
 /// What a monitor found out.
@@ -54,8 +55,12 @@ impl From<bool> for Decision {
 /// Decides whether the operations of one object are linearizable; `None` where no monitor can tell:
 /// the model does not say what its operations are ([`Sequential::act`]), values are put twice, or
 /// operations whose end nobody knows leave too many ways open.
-pub fn decide<M: Sequential>(calls: &[&Call<M::Operation, M::Reply>]) -> Option<Decision> {
-    let deeds = Deeds::read::<M>(calls)?;
+pub fn decide<M: Sequential>(calls: &[&history::Call<M::Operation, M::Reply>]) -> Option<Decision> {
+    decide_erased(model::<M>(), &erase_all(calls))
+}
+
+pub(crate) fn decide_erased(model: Model, calls: &[Call]) -> Option<Decision> {
+    let deeds = Deeds::read(model, calls)?;
     let Some(first) = deeds.list.first() else { return Some(Decision::Holds) };
     match Kind::of(&first.act) {
         Kind::Container(order) => {

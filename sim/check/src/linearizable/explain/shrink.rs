@@ -6,9 +6,10 @@
 
 use super::super::Budget;
 use super::super::decide::{Decision, decide};
-use super::{CallOf, end, is_known, units};
-use rehearsal_core::history::Call;
-use rehearsal_core::service::{Outcome, Sequential};
+use super::{end, is_known, units};
+use crate::linearizable::erased::{Call, Model, Reply};
+
+use rehearsal_core::service::Outcome;
 use rehearsal_core::time::SimTime;
 
 /// So many operations may be judged on the way, each time one.
@@ -19,13 +20,8 @@ const BUDGET: Budget = Budget { configurations: 40_000 };
 const TIMELESS: usize = 40;
 
 /// Whether these have no order; `None` if nobody can say.
-pub(super) fn breaks<M: Sequential>(calls: &[CallOf<M>]) -> Option<bool> {
-    let calls: Vec<&CallOf<M>> = calls.iter().collect();
-    judged::<M>(&calls)
-}
-
-fn judged<M: Sequential>(calls: &[&CallOf<M>]) -> Option<bool> {
-    match decide::<M>(calls, BUDGET).0 {
+pub(super) fn breaks(model: Model, calls: &[Call]) -> Option<bool> {
+    match decide(model, calls, BUDGET).0 {
         Decision::Holds => Some(false),
         Decision::Breaks => Some(true),
         Decision::Exhausted { .. } => None,
@@ -39,7 +35,7 @@ struct Fact {
     is_read: bool,
 }
 
-/// A search for a small part. It knows calls by their numbers, and so it is compiled once.
+/// A search for a small part. It knows calls by their numbers.
 struct Shrinker<'c> {
     calls: Vec<Fact>,
     culprit: usize,
@@ -194,33 +190,33 @@ const PAIRED: usize = 200;
 const TRIED: usize = 600;
 
 /// A small part of the calls, in their order, and where the culprit is in it.
-pub(super) fn shrink<M: Sequential>(
-    calls: &[CallOf<M>],
-    culprit: &CallOf<M>,
-) -> (Vec<CallOf<M>>, usize) {
+pub(super) fn shrink<'h>(
+    model: Model,
+    calls: &[Call<'h>],
+    culprit: &Call,
+) -> (Vec<Call<'h>>, usize) {
     let at = calls.iter().position(|call| call.id == culprit.id).unwrap_or_default();
-    let refs: Vec<&CallOf<M>> = calls.iter().collect();
-    let units = units::units::<M>(&refs);
-    let fact = |call: &CallOf<M>| Fact {
+    let units = units::units(model, calls);
+    let fact = |call: &Call| Fact {
         called: call.called.0,
         end: end(call),
-        is_read: M::is_read(&call.operation),
+        is_read: model.is_read(call.operation),
     };
     let mut shrinker = Shrinker {
         calls: calls.iter().map(fact).collect(),
         culprit: at,
         work: WORK,
         breaks: &|part| {
-            let part: Vec<&CallOf<M>> = part.iter().map(|&i| &calls[i]).collect();
-            judged::<M>(&part)
+            let part: Vec<Call> = part.iter().map(|&i| calls[i].clone()).collect();
+            breaks(model, &part)
         },
         breaks_timeless: &|part| {
-            let mut part: Vec<CallOf<M>> = part.iter().map(|&i| calls[i].clone()).collect();
+            let mut part: Vec<Call> = part.iter().map(|&i| calls[i].clone()).collect();
             for call in &mut part {
                 call.called = SimTime(0);
                 call.ended = call.ended.map(|_| SimTime(u64::MAX / 2));
             }
-            breaks::<M>(&part)
+            breaks(model, &part)
         },
     };
     let part = shrinker.smallest(&units);
@@ -229,32 +225,33 @@ pub(super) fn shrink<M: Sequential>(
 }
 
 /// Those of the replies with which the culprit could have been placed in the whole history.
-pub(super) fn possible<M: Sequential>(
-    calls: &[&CallOf<M>],
-    culprit: &CallOf<M>,
-    replies: Vec<M::Reply>,
-) -> Vec<M::Reply> {
+pub(super) fn possible(
+    model: Model,
+    calls: &[Call],
+    culprit: &Call,
+    replies: Vec<Reply>,
+) -> Vec<Reply> {
     let until = end(culprit);
     let mut work = WORK / 8;
-    let mut could = |reply: &M::Reply| {
+    let mut could = |reply: &Reply| {
         if work < calls.len() {
             return true;
         }
         work -= calls.len();
-        let known: Vec<CallOf<M>> = calls
+        let known: Vec<Call> = calls
             .iter()
             .filter(|call| call.called.0 <= until && call.outcome != Outcome::Failed)
             .map(|call| {
-                let mut call: CallOf<M> = Call::clone(call);
+                let mut call: Call = Call::clone(call);
                 if call.id == culprit.id {
-                    call.outcome = Outcome::Ok(reply.clone());
-                } else if !is_known::<M>(&call) || end(&call) > until {
+                    call.outcome = Outcome::Ok(&**reply);
+                } else if !is_known(&call) || end(&call) > until {
                     (call.ended, call.outcome) = (None, Outcome::Unknown);
                 }
                 call
             })
             .collect();
-        breaks::<M>(&known) != Some(true)
+        breaks(model, &known) != Some(true)
     };
     replies.into_iter().filter(|reply| could(reply)).collect()
 }

@@ -3,8 +3,8 @@
 use super::super::super::act::Act;
 use super::super::intern::Interner;
 use super::super::problem::{Problem, Rule};
-use super::CallOf;
-use rehearsal_core::service::{Outcome, Sequential};
+use super::reply;
+use crate::linearizable::erased::{Call, Model};
 
 /// Sets that grow together.
 struct Sets(Vec<usize>);
@@ -30,8 +30,8 @@ impl Sets {
 /// A number for each call; calls that have to do with the same values have the same one.
 ///
 /// Where the model does not say what an operation has to do with, it is alone.
-pub(super) fn units<M: Sequential>(calls: &[&CallOf<M>]) -> Vec<usize> {
-    let problem = Problem::<M>::new(calls);
+pub(super) fn units(model: Model, calls: &[Call]) -> Vec<usize> {
+    let problem = Problem::new(model, calls);
     let mut sets = Sets((0..calls.len()).collect());
     let mut states: Vec<Option<usize>> = vec![None; problem.states()];
     let mut numbers: Interner<u64> = Interner::default();
@@ -50,8 +50,8 @@ pub(super) fn units<M: Sequential>(calls: &[&CallOf<M>]) -> Vec<usize> {
             Rule::Read(state) | Rule::Refuse(state) | Rule::Blind(state) => (state, state),
             Rule::Swap(from, to) | Rule::Maybe(from, to) => (from, to),
             Rule::Apply(_) => {
-                let appended = M::appends(&calls[call].operation).unwrap_or_default();
-                for number in appended.iter().copied().chain(dealt_with::<M>(calls[call])) {
+                let appended = model.appends(calls[call].operation).unwrap_or_default();
+                for number in appended.iter().copied().chain(dealt_with(model, &calls[call])) {
                     let node = node(&mut sets, number);
                     sets.join(call, node);
                 }
@@ -59,7 +59,7 @@ pub(super) fn units<M: Sequential>(calls: &[&CallOf<M>]) -> Vec<usize> {
             }
         };
         for state in [one, other] {
-            let numbers = M::sequence(problem.state(state)).unwrap_or_default();
+            let numbers = problem.sequence(state);
             for &number in numbers {
                 let node = node(&mut sets, number);
                 sets.join(call, node);
@@ -75,12 +75,8 @@ pub(super) fn units<M: Sequential>(calls: &[&CallOf<M>]) -> Vec<usize> {
 }
 
 /// The value that an act on a container or a set has to do with.
-fn dealt_with<M: Sequential>(call: &CallOf<M>) -> Option<u64> {
-    let reply = match &call.outcome {
-        Outcome::Ok(reply) => Some(reply),
-        _ => None,
-    };
-    match M::act(&call.operation, reply)? {
+fn dealt_with(model: Model, call: &Call) -> Option<u64> {
+    match model.act(call.operation, reply(call))? {
         Act::Put { value, .. } => Some(value),
         Act::Take { taken, .. } => taken.flatten(),
         Act::Add { element, .. }

@@ -8,7 +8,6 @@ mod steps;
 mod sweep;
 
 use super::problem::{Op, Problem, Rule, UNSEEN};
-use rehearsal_core::service::Sequential;
 
 pub(super) use self::steps::{Step, Steps};
 pub(super) use self::sweep::Sweep;
@@ -32,7 +31,7 @@ pub(super) enum Answer {
     Wide,
 }
 
-impl<M: Sequential> Steps for Problem<'_, M> {
+impl Steps for Problem<'_> {
     fn ask(&mut self, state: u32, symbol: u32) -> Option<u32> {
         Problem::ask(self, state, symbol)
     }
@@ -66,7 +65,7 @@ const NO_CLASS: u32 = u32::MAX;
 const USELESS: u32 = u32::MAX - 1;
 
 /// Judges one object, and takes what it spends out of the purse.
-pub(super) fn decide<M: Sequential>(problem: &mut Problem<M>, purse: &mut u64) -> Answer {
+pub(super) fn decide(problem: &mut Problem, purse: &mut u64) -> Answer {
     problem.close();
     let Some(board) = Board::new(problem) else { return Answer::Wide };
     let initial = problem.initial;
@@ -84,17 +83,17 @@ pub(super) fn decide<M: Sequential>(problem: &mut Problem<M>, purse: &mut u64) -
 }
 
 impl Board {
-    fn new<M: Sequential>(problem: &Problem<M>) -> Option<Board> {
+    fn new(problem: &Problem) -> Option<Board> {
         let events = events(&problem.ops)?;
         let is_legal = problem.symbols.iter().map(|s| s.is_legal && !s.is_read).collect();
         let (class_of, classes) = classes(problem);
         Some(Board { events, class_of, classes, is_legal })
     }
 
-    fn run<const W: usize, M: Sequential>(
+    fn run<const W: usize>(
         &self,
         mut sweep: Sweep<W>,
-        problem: &mut Problem<M>,
+        problem: &mut Problem,
         purse: &mut u64,
     ) -> Answer {
         let mut slots = vec![0_u8; problem.ops.len()];
@@ -125,10 +124,10 @@ impl Board {
     }
 
     /// Goes through one event; gives the answer if it is the last one looked at.
-    fn step<const W: usize, M: Sequential>(
+    fn step<const W: usize>(
         &self,
         sweep: &mut Sweep<W>,
-        problem: &mut Problem<M>,
+        problem: &mut Problem,
         slots: &mut [u8],
         number: usize,
         purse: &mut u64,
@@ -192,7 +191,7 @@ fn events(ops: &[Op]) -> Option<Vec<u32>> {
 }
 
 /// Sorts the operations pending for ever into classes of equal rules.
-fn classes<M: Sequential>(problem: &Problem<M>) -> (Vec<u32>, Vec<(Rule, bool, u64)>) {
+fn classes(problem: &Problem) -> (Vec<u32>, Vec<(Rule, bool, u64)>) {
     let mut pending: Vec<(Rule, u32)> = (0..)
         .zip(&problem.ops)
         .filter(|(_, op)| op.is_pending())

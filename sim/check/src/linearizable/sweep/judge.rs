@@ -13,7 +13,6 @@ use super::outlook::Outlook;
 use super::plan::{Classes, Plan};
 use super::search::{Answer, Search};
 use super::states::States;
-use rehearsal_core::service::Sequential;
 
 /// After as many rounds all refusals are heeded.
 const ROUNDS: usize = 6;
@@ -24,17 +23,17 @@ const REACH: usize = 32;
 const SHARE: u64 = 3;
 
 /// What it takes to sweep over one object again and again.
-pub(in crate::linearizable) struct Judge<'p, 'h, M: Sequential> {
-    plan: &'p Plan<'h, M>,
-    pub(in crate::linearizable) states: States<M>,
+pub(in crate::linearizable) struct Judge<'p, 'h> {
+    plan: &'p Plan<'h>,
+    pub(in crate::linearizable) states: States,
     classes: Classes,
     /// The configurations that may still be looked at.
     purse: u64,
 }
 
-impl<'p, 'h, M: Sequential> Judge<'p, 'h, M> {
+impl<'p, 'h> Judge<'p, 'h> {
     /// All sweeps together may spend the budget.
-    pub(in crate::linearizable) fn new(plan: &'p Plan<'h, M>, budget: Budget) -> Self {
+    pub(in crate::linearizable) fn new(plan: &'p Plan<'h>, budget: Budget) -> Self {
         let states = States::new(plan);
         let classes = Classes::new(plan, &states.goals);
         Judge { plan, states, classes, purse: budget.configurations }

@@ -7,7 +7,7 @@
 
 use super::plan::{Classes, Plan};
 use super::states::{States, UNSEEN};
-use rehearsal_core::service::{Accepts, Sequential};
+use rehearsal_core::service::Accepts;
 
 /// When the operations waiting for something are called and return, at the latest.
 #[derive(Clone, Copy, Debug, Default)]
@@ -67,9 +67,9 @@ pub(super) struct Outlook {
 impl Outlook {
     /// Looks ahead as far as the events before `limit`: later returns are not waited for, and
     /// neither are operations that are not `heeded`.
-    pub(super) fn new<M: Sequential>(
-        plan: &Plan<M>,
-        states: &mut States<M>,
+    pub(super) fn new(
+        plan: &Plan,
+        states: &mut States,
         classes: &Classes,
         limit: usize,
         heeded: &[bool],
@@ -108,12 +108,7 @@ impl Outlook {
         Some(outlook)
     }
 
-    fn note_makers<M: Sequential>(
-        &mut self,
-        states: &States<M>,
-        classes: &Classes,
-        plan: &Plan<M>,
-    ) {
+    fn note_makers(&mut self, states: &States, classes: &Classes, plan: &Plan) {
         for (index, op) in plan.ops.iter().enumerate() {
             if let Some(goal) = states.goals[index].filter(|goal| *goal != UNSEEN) {
                 self.targets[index].push(goal);
@@ -127,13 +122,7 @@ impl Outlook {
         }
     }
 
-    fn note_watchers<M: Sequential>(
-        &mut self,
-        plan: &Plan<M>,
-        states: &States<M>,
-        limit: usize,
-        heeded: &[bool],
-    ) {
+    fn note_watchers(&mut self, plan: &Plan, states: &States, limit: usize, heeded: &[bool]) {
         let mut shunned = vec![Watch::default(); states.len()];
         let due = |index: usize| plan.ops[index].returned < limit && heeded[index];
         for (index, op) in plan.ops.iter().enumerate().filter(|(index, _)| due(*index)) {
@@ -161,7 +150,7 @@ impl Outlook {
     }
 
     /// Finds out when the shunned states come about at the earliest, and sorts them by that.
-    fn date<M: Sequential>(&mut self, classes: &Classes, states: &mut States<M>) {
+    fn date(&mut self, classes: &Classes, states: &mut States) {
         let mut born = vec![usize::MAX; self.order.len()];
         born[states.initial()] = 0;
         for &state in &self.order {
@@ -199,7 +188,7 @@ impl Outlook {
 }
 
 /// The one state from which each state comes about, or `None` if there is a choice.
-fn parents<M: Sequential>(states: &States<M>) -> Option<Vec<Parent>> {
+fn parents(states: &States) -> Option<Vec<Parent>> {
     let mut parent: Vec<Parent> = vec![None; states.len()];
     for &(from, op, to) in &states.edges {
         match &mut parent[to] {

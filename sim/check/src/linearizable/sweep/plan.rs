@@ -1,31 +1,32 @@
 //! The operations of one object and their events in the order of time.
 
 use crate::alike::alike;
-use rehearsal_core::history::Call;
-use rehearsal_core::service::{Accepts, Outcome, Sequential};
+use crate::linearizable::erased::{Call, Model, State, Value};
+
+use rehearsal_core::service::{Accepts, Outcome};
 use rehearsal_core::time::SimTime;
 
 /// The event number of a return that never comes.
 pub(in crate::linearizable) const NEVER: usize = usize::MAX;
 
 /// What one operation has to be placed as.
-pub(in crate::linearizable) struct Op<'h, M: Sequential> {
-    pub(in crate::linearizable) call: &'h Call<M::Operation, M::Reply>,
+pub(in crate::linearizable) struct Op<'h> {
+    pub(in crate::linearizable) call: &'h Call<'h>,
     /// The reply it must give; `None` when nobody knows, and then it need not be placed at all.
-    pub(in crate::linearizable) reply: Option<&'h M::Reply>,
+    pub(in crate::linearizable) reply: Option<&'h dyn Value>,
     pub(in crate::linearizable) is_read: bool,
     pub(in crate::linearizable) is_blind: bool,
     /// Gives the reply it must give from every state.
     pub(in crate::linearizable) is_legal: bool,
     /// In which states it gives that reply.
-    pub(in crate::linearizable) accepts: Accepts<M::State>,
+    pub(in crate::linearizable) accepts: Accepts<State>,
     /// The number of the event of its call.
     pub(in crate::linearizable) called: usize,
     /// The number of the event of its return, or [`NEVER`].
     pub(in crate::linearizable) returned: usize,
 }
 
-impl<M: Sequential> Op<'_, M> {
+impl Op<'_> {
     /// Whether it can be placed everywhere but in certain states, and changes nothing.
     pub(in crate::linearizable) fn is_refusal(&self) -> bool {
         matches!(self.accepts, Accepts::NotIn(_))
@@ -42,19 +43,20 @@ pub(in crate::linearizable) enum Event {
 }
 
 /// One object's share of a history.
-pub(in crate::linearizable) struct Plan<'h, M: Sequential> {
-    pub(in crate::linearizable) ops: Vec<Op<'h, M>>,
+pub(in crate::linearizable) struct Plan<'h> {
+    pub(super) model: Model,
+    pub(in crate::linearizable) ops: Vec<Op<'h>>,
     pub(in crate::linearizable) events: Vec<Event>,
 }
 
-impl<'h, M: Sequential> Plan<'h, M> {
+impl<'h> Plan<'h> {
     /// Leaves out what certainly had no effect and the reads whose reply nobody knows. At equal
     /// times calls come before returns: only a strictly earlier end orders two operations.
-    pub(in crate::linearizable) fn new(calls: &[&'h Call<M::Operation, M::Reply>]) -> Plan<'h, M> {
+    pub(in crate::linearizable) fn new(model: Model, calls: &'h [Call<'h>]) -> Plan<'h> {
         let mut ops = Vec::new();
         let mut timeline = Vec::new();
         for call in calls {
-            let Some(op) = op::<M>(call) else { continue };
+            let Some(op) = op(model, call) else { continue };
             let index = ops.len();
             timeline.push((call.called, Event::Call(index)));
             if op.reply.is_some() {
@@ -71,14 +73,14 @@ impl<'h, M: Sequential> Plan<'h, M> {
             }
         }
         let events = timeline.into_iter().map(|(_, event)| event).collect();
-        Plan { ops, events }
+        Plan { model, ops, events }
     }
 }
 
-fn op<'h, M: Sequential>(call: &'h Call<M::Operation, M::Reply>) -> Option<Op<'h, M>> {
-    let operation = &call.operation;
-    let is_read = M::is_read(operation);
-    let reply = match &call.outcome {
+fn op<'h>(model: Model, call: &'h Call<'h>) -> Option<Op<'h>> {
+    let operation = call.operation;
+    let is_read = model.is_read(operation);
+    let reply = match call.outcome {
         Outcome::Ok(reply) => Some(reply),
         Outcome::Failed => return None,
         Outcome::Unknown if is_read => return None,
@@ -86,19 +88,19 @@ fn op<'h, M: Sequential>(call: &'h Call<M::Operation, M::Reply>) -> Option<Op<'h
     };
     let accepts = match reply {
         None => Accepts::Everywhere,
-        Some(reply) if M::is_always_legal(operation) => {
-            match M::apply(&M::initial(), operation).1 == *reply {
+        Some(reply) if model.is_always_legal(operation) => {
+            match model.step(&model.initial(), operation, Some(reply)).is_some() {
                 true => Accepts::Everywhere,
                 false => Accepts::Nowhere,
             }
         }
-        Some(reply) => M::accepts(operation, reply),
+        Some(reply) => model.accepts(operation, reply),
     };
     Some(Op {
         call,
         reply,
         is_read,
-        is_blind: M::is_blind_write(operation),
+        is_blind: model.is_blind_write(operation),
         is_legal: accepts == Accepts::Everywhere,
         accepts,
         called: 0,
@@ -125,14 +127,11 @@ pub(in crate::linearizable) struct Classes {
 impl Classes {
     /// Sorts the operations pending for ever into classes: blind writes by where they lead, the
     /// others by what they are.
-    pub(in crate::linearizable) fn new<M: Sequential>(
-        plan: &Plan<M>,
-        goals: &[Option<usize>],
-    ) -> Classes {
+    pub(in crate::linearizable) fn new(plan: &Plan, goals: &[Option<usize>]) -> Classes {
         let ops = &plan.ops;
         let pending = (0..ops.len()).filter(|place| ops[*place].reply.is_none()).collect();
         let kind = |place: usize| {
-            (goals[place], goals[place].is_none().then_some(&ops[place].call.operation))
+            (goals[place], goals[place].is_none().then_some(ops[place].call.operation))
         };
         let mut classes = alike(pending, &|a, b| kind(a).cmp(&kind(b)));
         classes.sort_by_key(|places| places[0]);

@@ -12,12 +12,11 @@ use super::config::Config;
 use super::outlook::Shunned;
 use super::search::{Place, Search};
 use super::states::UNSEEN;
-use rehearsal_core::service::Sequential;
 
 /// At most this many states are examined to see that a configuration has no future.
 const EXAMINED: usize = 64;
 
-impl<M: Sequential> Search<'_, '_, M> {
+impl Search<'_, '_> {
     /// Whether whatever can still become of `less` can become of `more`, too.
     pub(super) fn dominates(&self, more: &Config, less: &Config) -> bool {
         if more.state != less.state

@@ -5,7 +5,7 @@ use super::config::{Antichain, Config};
 use super::outlook::Outlook;
 use super::plan::{Classes, Event, Plan};
 use super::states::{States, UNSEEN};
-use rehearsal_core::service::{Accepts, Sequential};
+use rehearsal_core::service::Accepts;
 
 /// As many comparisons with others cost as much of the budget as one configuration.
 const COMPARISONS: u64 = 64;
@@ -35,10 +35,10 @@ pub(super) enum Place {
 struct Spent;
 
 /// A sweep in progress.
-pub(super) struct Search<'p, 'h, M: Sequential> {
-    pub(super) plan: &'p Plan<'h, M>,
+pub(super) struct Search<'p, 'h> {
+    pub(super) plan: &'p Plan<'h>,
     pub(super) classes: &'p Classes,
-    pub(super) states: &'p mut States<M>,
+    pub(super) states: &'p mut States,
     pub(super) outlook: Option<Outlook>,
     /// The number of the event being looked at.
     pub(super) now: usize,
@@ -68,15 +68,15 @@ struct Move {
     to: usize,
 }
 
-impl<'p, 'h, M: Sequential> Search<'p, 'h, M> {
+impl<'p, 'h> Search<'p, 'h> {
     pub(super) fn new(
-        plan: &'p Plan<'h, M>,
+        plan: &'p Plan<'h>,
         classes: &'p Classes,
-        states: &'p mut States<M>,
+        states: &'p mut States,
         outlook: Option<Outlook>,
         (kept, limit): (&'p [bool], usize),
         purse: &'p mut u64,
-    ) -> Search<'p, 'h, M> {
+    ) -> Search<'p, 'h> {
         let mut shunned = vec![false; states.len()];
         for op in &plan.ops {
             let Accepts::NotIn(exception) = &op.accepts else { continue };

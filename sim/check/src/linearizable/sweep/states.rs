@@ -4,21 +4,23 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::plan::{Op, Plan};
 use crate::alike::alike;
-use rehearsal_core::service::{Accepts, Sequential};
+use crate::linearizable::erased::{Model, State};
+use rehearsal_core::service::Accepts;
 
 /// Stands for every state that no reply of the history depends on.
 pub(in crate::linearizable) const UNSEEN: usize = 0;
 
-/// At most this many questions to [`Sequential::origins`] for one object.
+/// At most this many questions to `Sequential::origins` for one object.
 const QUESTIONS: usize = 4_000_000;
 
 /// A step that changes the state: from, by which operation, to.
 pub(in crate::linearizable) type Edge = (usize, usize, usize);
 
 /// The numbered states, and where operations lead from them.
-pub(in crate::linearizable) struct States<M: Sequential> {
-    known: Vec<Option<M::State>>,
-    numbers: BTreeMap<M::State, usize>,
+pub(in crate::linearizable) struct States {
+    model: Model,
+    known: Vec<Option<State>>,
+    numbers: BTreeMap<State, usize>,
     /// Whether every state that some reply depends on is known, so that all others are one.
     pub(in crate::linearizable) complete: bool,
     /// The steps between states that matter which are no blind writes; only when `complete`.
@@ -28,10 +30,11 @@ pub(in crate::linearizable) struct States<M: Sequential> {
     pub(in crate::linearizable) goals: Vec<Option<usize>>,
 }
 
-impl<M: Sequential> States<M> {
+impl States {
     /// Finds the states that matter, where the model says enough.
-    pub(in crate::linearizable) fn new(plan: &Plan<M>) -> States<M> {
+    pub(in crate::linearizable) fn new(plan: &Plan) -> States {
         let mut states = States {
+            model: plan.model,
             known: vec![None],
             numbers: BTreeMap::new(),
             complete: false,
@@ -45,7 +48,9 @@ impl<M: Sequential> States<M> {
             (states.known, states.numbers) = (vec![None], BTreeMap::new());
             states.edges.clear();
         }
-        let goal = |op: &Op<M>| op.is_blind.then(|| M::apply(&M::initial(), &op.call.operation).0);
+        let goal = |op: &Op| {
+            op.is_blind.then(|| plan.model.apply(&plan.model.initial(), op.call.operation).0)
+        };
         let goals: Vec<_> = plan.ops.iter().map(goal).collect();
         states.goals = goals.into_iter().map(|goal| goal.map(|g| states.number(g))).collect();
         states
@@ -53,7 +58,7 @@ impl<M: Sequential> States<M> {
 
     /// The states that some reply depends on, and backwards all states that lead to one of them
     /// other than by a blind write.
-    fn find_those_that_matter(&mut self, plan: &Plan<M>) -> Option<()> {
+    fn find_those_that_matter(&mut self, plan: &Plan) -> Option<()> {
         let mut inner = Vec::new();
         for (index, op) in plan.ops.iter().enumerate() {
             match &op.accepts {
@@ -67,7 +72,7 @@ impl<M: Sequential> States<M> {
                 inner.push(index);
             }
         }
-        let operation = |place: usize| &plan.ops[place].call.operation;
+        let operation = |place: usize| plan.ops[place].call.operation;
         let inner = alike(inner, &|a, b| operation(a).cmp(operation(b)));
         let mut edges = BTreeSet::new();
         let (mut next, mut questions) = (1, 0);
@@ -79,8 +84,8 @@ impl<M: Sequential> States<M> {
             }
             for indices in &inner {
                 let operation = operation(indices[0]);
-                for origin in M::origins(operation, &after)? {
-                    if origin == after || M::apply(&origin, operation).0 != after {
+                for origin in self.model.origins(operation, &after)? {
+                    if *origin == *after || *self.model.apply(&origin, operation).0 != *after {
                         continue;
                     }
                     let from = self.add(origin);
@@ -91,9 +96,9 @@ impl<M: Sequential> States<M> {
         }
         for (index, op) in plan.ops.iter().enumerate() {
             let Accepts::In(state) = &op.accepts else { continue };
-            let (after, reply) = M::apply(state, &op.call.operation);
+            let (after, reply) = self.model.apply(state, op.call.operation);
             let ends = (self.numbers.get(state), self.numbers.get(&after));
-            if let (Some(&from), Some(&to), true) = (ends.0, ends.1, op.reply == Some(&reply)) {
+            if let (Some(&from), Some(&to), true) = (ends.0, ends.1, op.reply == Some(&*reply)) {
                 edges.extend((from != to).then_some((from, index, to)));
             }
         }
@@ -101,7 +106,7 @@ impl<M: Sequential> States<M> {
         Some(())
     }
 
-    fn add(&mut self, state: M::State) -> usize {
+    fn add(&mut self, state: State) -> usize {
         let States { known, numbers, .. } = self;
         *numbers.entry(state).or_insert_with_key(|state| {
             known.push(Some(state.clone()));
@@ -109,7 +114,7 @@ impl<M: Sequential> States<M> {
         })
     }
 
-    fn number(&mut self, state: M::State) -> usize {
+    fn number(&mut self, state: State) -> usize {
         match self.complete {
             true => self.numbers.get(&state).copied().unwrap_or(UNSEEN),
             false => self.add(state),
@@ -118,11 +123,11 @@ impl<M: Sequential> States<M> {
 
     /// The number of the state nobody has touched.
     pub(in crate::linearizable) fn initial(&mut self) -> usize {
-        self.number(M::initial())
+        self.number(self.model.initial())
     }
 
     /// The number of a state that matters.
-    pub(in crate::linearizable) fn find(&self, state: &M::State) -> Option<usize> {
+    pub(in crate::linearizable) fn find(&self, state: &State) -> Option<usize> {
         self.numbers.get(state).copied()
     }
 
@@ -136,7 +141,7 @@ impl<M: Sequential> States<M> {
         &mut self,
         state: usize,
         index: usize,
-        op: &Op<M>,
+        op: &Op,
     ) -> Option<usize> {
         if op.is_legal && self.goals[index].is_some() {
             return self.goals[index];
@@ -154,9 +159,8 @@ impl<M: Sequential> States<M> {
             return found.checked_sub(1);
         }
         let before = self.known[state].as_ref().expect("only the unseen state has no value");
-        let (after, reply) = M::apply(before, &op.call.operation);
-        let legal = op.reply.is_none_or(|must| *must == reply);
-        let result = legal.then(|| self.number(after));
+        let result =
+            self.model.step(before, op.call.operation, op.reply).map(|after| self.number(after));
         self.steps.insert(key, result.map_or(0, |next| next + 1));
         result
     }
