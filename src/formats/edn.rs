@@ -235,10 +235,65 @@ impl<'t> Reader<'_, 't> {
     }
 
     fn string(&mut self) -> Result<Value, ReadError> {
-        let (text, length) = super::json::string(self.source, self.at)?;
+        let (text, length) = string(self.source, self.at)?;
         self.at += length;
         Ok(Value::Text(text))
     }
+}
+
+/// Parses the string literal at byte `from`. Returns its value and its length in bytes.
+pub(super) fn string(source: &Source<'_>, from: usize) -> Result<(String, usize), ReadError> {
+    let mut text = String::new();
+    let mut letters = source.text[from..].char_indices().skip(1);
+    while let Some((at, letter)) = letters.next() {
+        match letter {
+            '"' => return Ok((text, at + 1)),
+            '\\' => {
+                let escape = letters.next().map(|(_, letter)| letter);
+                let wrong = || {
+                    let help =
+                        "there are \\n \\t \\r \\b \\f \\/ \\\\ \\\" and \\u with four digits";
+                    source.error(from + at, "there is no such escape in a string", help)
+                };
+                text.push(match escape {
+                    Some(plain @ ('"' | '\\' | '/')) => plain,
+                    Some('n') => '\n',
+                    Some('t') => '\t',
+                    Some('r') => '\r',
+                    Some('b') => '\u{8}',
+                    Some('f') => '\u{c}',
+                    Some('u') => {
+                        let rest = &source.text[from + at..];
+                        let (letter, length) = unicode(rest).ok_or_else(wrong)?;
+                        // The `\u` is already consumed.
+                        letters.by_ref().take(length - 2).for_each(drop);
+                        letter
+                    }
+                    _ => return Err(wrong()),
+                });
+            }
+            plain => text.push(plain),
+        }
+    }
+    let line = source.line(from);
+    let what = format!("the text ends within a string, which begins in line {line}");
+    Err(source.error(source.text.len(), what, "its closing quote is missing"))
+}
+
+/// Parses `\u0041` or a surrogate pair. Returns the character and the escape's length in bytes.
+fn unicode(text: &str) -> Option<(char, usize)> {
+    let unit = |from: usize| {
+        let digits = text.get(from..from + 6)?.strip_prefix("\\u")?;
+        let is_hex = digits.bytes().all(|byte| byte.is_ascii_hexdigit());
+        u32::from_str_radix(digits, 16).ok().filter(|_| is_hex)
+    };
+    let first = unit(0)?;
+    if let Some(letter) = char::from_u32(first) {
+        return Some((letter, 6));
+    }
+    let second = unit(6).filter(|second| (0xdc00..0xe000).contains(second))?;
+    let high = first.checked_sub(0xd800).filter(|high| *high < 0x400)?;
+    char::from_u32(0x1_0000 + (high << 10) + (second - 0xdc00)).map(|letter| (letter, 12))
 }
 
 /// A number as Clojure writes it: `42`, `42N`, `1.5`, `1e9`, `1.5M`.

@@ -1,213 +1,156 @@
-//! JSON, read with where each value stands.
+//! Reads JSON and JSON Lines, with the byte offset of each top-level value.
+//!
+//! Values are converted from [`RawValue`], because `serde_json::Value` loses offsets, key order,
+//! duplicate keys and the spelling of decimals.
 
-use super::edn::DEEPEST;
+use std::fmt;
+
+use serde::de::{Deserializer as _, MapAccess, Visitor};
+use serde_json::Deserializer;
+use serde_json::value::RawValue;
+
+use super::edn::{self, DEEPEST};
 use super::source::{ReadError, Source, shown};
 use super::value::Value;
 
-/// Reads every value of a text, with where it begins; of a text that is one array, each of its
-/// elements.
+/// Parses a sequence of values, or the elements of a single array.
 pub(super) fn values(source: &Source<'_>) -> Result<Vec<(usize, Value)>, ReadError> {
-    let mut reader = Reader { source, at: 0 };
-    reader.skip();
-    let mut values = Vec::new();
-    if reader.peek() != Some(b'[') {
-        while reader.peek().is_some() {
-            values.push((reader.at, reader.value(0)?));
-            reader.skip();
-        }
-        return Ok(values);
-    }
-    reader.at += 1;
-    reader.items(b']', |reader| {
-        values.push((reader.at, reader.value(1)?));
-        Ok(())
-    })?;
-    reader.skip();
-    match reader.peek() {
-        None => Ok(values),
-        Some(_) => Err(reader.wrong("something follows the end of the array")),
-    }
+    let parse = |json: &str| Reader { source, json }.top_level();
+    parse(source.text).or_else(|_| parse(&mask_extensions(source.text)))
 }
 
-struct Reader<'s, 't> {
-    source: &'s Source<'t>,
-    at: usize,
+/// Takes the structure from `json`, and scalars from the same offsets in `source`.
+struct Reader<'a> {
+    source: &'a Source<'a>,
+    json: &'a str,
 }
 
-impl Reader<'_, '_> {
-    fn peek(&self) -> Option<u8> {
-        self.source.text.as_bytes().get(self.at).copied()
+impl Reader<'_> {
+    fn top_level(&self) -> Result<Vec<(usize, Value)>, ReadError> {
+        let is_array = self.json.trim_ascii_start().starts_with('[');
+        let items: Result<Vec<&RawValue>, _> = if is_array {
+            serde_json::from_str(self.json)
+        } else {
+            Deserializer::from_str(self.json).into_iter().collect()
+        };
+        let items = items.map_err(|error| self.syntax_error(0, &error))?;
+        let depth = usize::from(is_array);
+        items.iter().map(|raw| Ok((self.offset(raw), self.value(raw, depth)?))).collect()
     }
 
-    fn wrong(&self, what: impl Into<String>) -> ReadError {
-        self.source.error(self.at, what, "")
+    fn offset(&self, raw: &RawValue) -> usize {
+        raw.get().as_ptr().addr() - self.json.as_ptr().addr()
     }
 
-    fn skip(&mut self) {
-        while self.peek().is_some_and(|byte| byte.is_ascii_whitespace()) {
-            self.at += 1;
-        }
-    }
-
-    /// Reads what is separated by commas, up to its end.
-    fn items(
-        &mut self,
-        closing: u8,
-        mut item: impl FnMut(&mut Self) -> Result<(), ReadError>,
-    ) -> Result<(), ReadError> {
-        self.skip();
-        if self.peek() == Some(closing) {
-            self.at += 1;
-            return Ok(());
-        }
-        loop {
-            self.skip();
-            item(self)?;
-            self.skip();
-            match self.peek() {
-                Some(b',') => self.at += 1,
-                Some(byte) if byte == closing => break,
-                Some(_) => {
-                    let what = format!("a comma or `{}` is missing here", char::from(closing));
-                    return Err(self.wrong(what));
-                }
-                None => return Err(self.wrong("the text ends within a value")),
-            }
-        }
-        self.at += 1;
-        Ok(())
-    }
-
-    fn value(&mut self, depth: usize) -> Result<Value, ReadError> {
+    fn value(&self, raw: &RawValue, depth: usize) -> Result<Value, ReadError> {
+        let (at, json) = (self.offset(raw), raw.get());
         if depth > DEEPEST {
-            return Err(self.wrong(format!("values lie in each other more than {DEEPEST} deep")));
+            let what = format!("values are nested more than {DEEPEST} levels deep");
+            return Err(self.source.error(at, what, ""));
         }
-        match self.peek() {
-            None => Err(self.wrong("the text ends where a value should be")),
-            Some(b'[') => {
-                self.at += 1;
-                let mut items = Vec::new();
-                self.items(b']', |reader| {
-                    items.push(reader.value(depth + 1)?);
-                    Ok(())
-                })?;
-                Ok(Value::List(items))
+        let original = &self.source.text[at..at + json.len()];
+        let invalid = |error| self.syntax_error(at, &error);
+        let child = |raw| self.value(raw, depth + 1);
+        Ok(match json.as_bytes() {
+            b"null" => Value::Nil,
+            b"true" => Value::Bool(true),
+            b"false" => Value::Bool(false),
+            [b'[', ..] => {
+                let items: Vec<&RawValue> = serde_json::from_str(json).map_err(invalid)?;
+                Value::List(items.into_iter().map(child).collect::<Result<_, _>>()?)
             }
-            Some(b'{') => {
-                self.at += 1;
-                let mut pairs = Vec::new();
-                self.items(b'}', |reader| {
-                    pairs.push(reader.pair(depth)?);
-                    Ok(())
-                })?;
-                Ok(Value::Map(pairs))
+            [b'{', ..] => {
+                let entries =
+                    Deserializer::from_str(json).deserialize_map(Entries).map_err(invalid)?;
+                let pairs =
+                    entries.into_iter().map(|(key, value)| Ok((child(key)?, child(value)?)));
+                Value::Map(pairs.collect::<Result<_, _>>()?)
             }
-            Some(b'"') => Ok(Value::Text(self.string()?)),
-            Some(_) => self.plain(),
-        }
-    }
-
-    fn pair(&mut self, depth: usize) -> Result<(Value, Value), ReadError> {
-        if self.peek() != Some(b'"') {
-            return Err(self.wrong("a key of an object is a string in double quotes"));
-        }
-        let key = self.string()?;
-        self.skip();
-        if self.peek() != Some(b':') {
-            return Err(self.wrong("a colon is missing between key and value"));
-        }
-        self.at += 1;
-        self.skip();
-        Ok((Value::Text(key), self.value(depth + 1)?))
-    }
-
-    fn string(&mut self) -> Result<String, ReadError> {
-        let (text, length) = string(self.source, self.at)?;
-        self.at += length;
-        Ok(text)
-    }
-
-    /// A number, `true`, `false` or `null`.
-    fn plain(&mut self) -> Result<Value, ReadError> {
-        let rest = &self.source.text[self.at..];
-        let ends = |byte: u8| byte.is_ascii_whitespace() || b",]}[{:\"".contains(&byte);
-        let length = rest.bytes().position(ends).unwrap_or(rest.len());
-        let word = &rest[..length];
-        let value = match word {
-            "null" => Some(Value::Nil),
-            "true" => Some(Value::Bool(true)),
-            "false" => Some(Value::Bool(false)),
-            _ => word.parse().ok().map(Value::Int).or_else(|| {
-                let is_number = word.starts_with(|c: char| c == '-' || c.is_ascii_digit());
-                let has_point = word.contains(['.', 'e', 'E']);
-                let reads = is_number && has_point && word.parse::<f64>().is_ok();
-                reads.then(|| Value::Decimal(word.to_owned()))
+            [b'"', inner @ .., b'"'] if !inner.contains(&b'\\') => {
+                Value::Text(original[1..=inner.len()].to_owned())
+            }
+            // EDN strings have the same escapes, and may contain control characters.
+            [b'"', ..] => Value::Text(match serde_json::from_str(original) {
+                Ok(text) => text,
+                Err(_) => edn::string(self.source, at)?.0,
             }),
-        };
-        let Some(value) = value else {
-            let help = "strings stand in double quotes; whole numbers go from -2^63 to 2^63-1";
-            let what = format!("`{}` is no value of JSON", shown(word));
-            return Err(self.source.error(self.at, what, help));
-        };
-        self.at += length;
-        Ok(value)
+            _ => number(original).ok_or_else(|| {
+                let what = format!("the integer `{}` is out of range", shown(original));
+                self.source.error(at, what, "integers range from -2^63 to 2^63-1")
+            })?,
+        })
     }
-}
 
-/// Reads a string that begins at `from` with its quote, with the escapes of JSON and EDN; gives back
-/// how many bytes it takes.
-pub(super) fn string(source: &Source<'_>, from: usize) -> Result<(String, usize), ReadError> {
-    let mut text = String::new();
-    let mut letters = source.text[from..].char_indices().skip(1);
-    while let Some((at, letter)) = letters.next() {
-        match letter {
-            '"' => return Ok((text, at + 1)),
-            '\\' => {
-                let escape = letters.next().map(|(_, letter)| letter);
-                let wrong = || {
-                    let help =
-                        "there are \\n \\t \\r \\b \\f \\/ \\\\ \\\" and \\u with four digits";
-                    source.error(from + at, "there is no such escape in a string", help)
-                };
-                text.push(match escape {
-                    Some(plain @ ('"' | '\\' | '/')) => plain,
-                    Some('n') => '\n',
-                    Some('t') => '\t',
-                    Some('r') => '\r',
-                    Some('b') => '\u{8}',
-                    Some('f') => '\u{c}',
-                    Some('u') => {
-                        let rest = &source.text[from + at..];
-                        let (letter, length) = unicode(rest).ok_or_else(wrong)?;
-                        // Two are taken already: the backslash and the letter.
-                        letters.by_ref().take(length - 2).for_each(drop);
-                        letter
-                    }
-                    _ => return Err(wrong()),
-                });
+    /// Locates an error in the JSON that starts at byte `start`. serde_json counts columns in bytes.
+    fn syntax_error(&self, start: usize, error: &serde_json::Error) -> ReadError {
+        let lines = self.json[start..].split_inclusive('\n').take(error.line().saturating_sub(1));
+        let end = start + lines.map(str::len).sum::<usize>() + error.column();
+        let message = error.to_string();
+        let reason = message.rsplit_once(" at line ").map_or(&*message, |(reason, _)| reason);
+        let before = &self.json.as_bytes()[..end.saturating_sub(1)];
+        // Point at the start of a bad escape or word.
+        let at = match reason {
+            _ if error.is_eof() => end,
+            "invalid escape" => before.iter().rposition(|byte| *byte == b'\\').unwrap_or(0),
+            "expected ident" => {
+                before.iter().rposition(|byte| !byte.is_ascii_alphabetic()).map_or(0, |at| at + 1)
             }
-            plain => text.push(plain),
-        }
+            _ => before.len(),
+        };
+        let reason = if reason == "expected ident" { "expected value" } else { reason };
+        let help = match reason {
+            "expected value" | "key must be a string" => {
+                "put strings in double quotes, and no comma after the last element"
+            }
+            _ => "",
+        };
+        self.source.error(at, format!("invalid JSON: {reason}"), help)
     }
-    let line = source.line(from);
-    let what = format!("the text ends within a string, which begins in line {line}");
-    Err(source.error(source.text.len(), what, "its closing quote is missing"))
 }
 
-/// Reads `\u0041`, or the two halves of a letter beyond; gives back how many bytes it takes.
-fn unicode(text: &str) -> Option<(char, usize)> {
-    let unit = |from: usize| {
-        let digits = text.get(from..from + 6)?.strip_prefix("\\u")?;
-        let is_hex = digits.bytes().all(|byte| byte.is_ascii_hexdigit());
-        u32::from_str_radix(digits, 16).ok().filter(|_| is_hex)
-    };
-    let first = unit(0)?;
-    if let Some(letter) = char::from_u32(first) {
-        return Some((letter, 6));
+/// Collects an object's entries in order, including duplicate keys.
+struct Entries;
+
+impl<'de> Visitor<'de> for Entries {
+    type Value = Vec<(&'de RawValue, &'de RawValue)>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an object")
     }
-    let second = unit(6).filter(|second| (0xdc00..0xe000).contains(second))?;
-    let high = first.checked_sub(0xd800).filter(|high| *high < 0x400)?;
-    char::from_u32(0x1_0000 + (high << 10) + (second - 0xdc00)).map(|letter| (letter, 12))
+
+    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
+        std::iter::from_fn(|| map.next_entry().transpose()).collect()
+    }
+}
+
+fn number(token: &str) -> Option<Value> {
+    token.parse().ok().map(Value::Int).or_else(|| {
+        let is_decimal = token.starts_with(|c: char| c == '-' || c.is_ascii_digit())
+            && token.contains(['.', 'e', 'E'])
+            && token.parse::<f64>().is_ok();
+        is_decimal.then(|| Value::Decimal(token.to_owned()))
+    })
+}
+
+/// Overwrites the accepted extensions with standard JSON of the same length: numbers such as `+1`,
+/// `007` and `1.`, unescaped control characters in strings, and form feeds as whitespace.
+fn mask_extensions(text: &str) -> String {
+    let mut json = text.as_bytes().to_vec();
+    let (mut in_string, mut escaped, mut token_start) = (false, false, 0);
+    for (at, byte) in text.bytes().chain([b' ']).enumerate() {
+        if byte == b'\x0c' || in_string && byte < b' ' {
+            json[at] = b' ';
+        }
+        if byte.is_ascii_whitespace() || b",:[]{}\"".contains(&byte) {
+            if !in_string && number(&text[token_start..at]).is_some() {
+                json[token_start..at].fill(b'1');
+            }
+            token_start = at + 1;
+        }
+        in_string ^= byte == b'"' && !escaped;
+        escaped = byte == b'\\' && !escaped;
+    }
+    String::from_utf8(json).expect("only ASCII bytes were replaced")
 }
 
 #[cfg(test)]
@@ -225,6 +168,31 @@ mod tests {
         let pair = values(&Source::new("\"\\ud83d\\ude00!\"")).unwrap();
         assert_eq!(pair, [(0, Value::Text("\u{1f600}!".to_owned()))]);
         assert!(values(&Source::new("\"\\ud83d!\"")).is_err());
+    }
+
+    #[test]
+    fn key_order_decimals_and_extensions_are_preserved() {
+        for (text, expected) in [
+            (r#"{"b":1.50,"a":1E999,"b":-0}"#, r#"{"b":1.50,"a":1E999,"b":0}"#),
+            ("\x0c[[+1,007,\x0c1.,-.5]]", "[1,7,1.,-.5]"),
+            ("{\"a\t\\\\\":\"\\\" 01\n\",\"b\":02}", r#"{"a\t\\":"\" 01\n","b":2}"#),
+        ] {
+            assert_eq!(values(&Source::new(text)).unwrap()[0].1.json(), expected);
+        }
+    }
+
+    #[test]
+    fn errors_have_a_line_and_a_character_column() {
+        let nested = "[".repeat(102) + &"]".repeat(102);
+        for (text, expected) in [
+            ("{}\r\n{\"ßß\" 1}", "line 2, column 7: invalid JSON: expected `:`"),
+            ("[\"a\nb\", 01,\n .5]", "line 3, column 2: invalid JSON: expected value"),
+            ("[\n9223372036854775808]", "line 2, column 1: the integer"),
+            (&nested, "line 1, column 102: values are nested"),
+        ] {
+            let error = values(&Source::new(text)).unwrap_err().to_string();
+            assert!(error.starts_with(expected), "{text}: {error}");
+        }
     }
 
     #[test]
