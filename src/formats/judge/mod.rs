@@ -332,7 +332,7 @@ fn surround<M: Sequential>(
     };
     let mut bars: Vec<Bar> = around.iter().rev().take(OTHERS).map(bar).collect();
     bars.push(Bar { is_blamed: true, ..alone.clone() });
-    bars.sort_by_key(|bar| bar.called_ns);
+    bars.sort_by_cached_key(|bar| SimTime(bar.called_ns));
     explanation.bars = bars;
 }
 
@@ -348,13 +348,11 @@ fn engines<M: Sequential>(
     if history.calls.len() > MOST_ASKED {
         return String::new();
     }
-    let mut objects: BTreeMap<u64, Vec<_>> = BTreeMap::new();
-    for call in &history.calls {
-        objects.entry(object(&call.operation)).or_default().push(call);
-    }
+    let keys: Vec<u64> = history.calls.iter().map(|call| object(&call.operation)).collect();
     let mut found: Vec<&str> = Vec::new();
-    for calls in objects.values() {
-        let decided = |engine| decided_by::<M>(engine, calls, budget).is_some();
+    for indices in indices_by_key(&keys) {
+        let calls: Vec<_> = indices.iter().map(|at| &history.calls[*at]).collect();
+        let decided = |engine| decided_by::<M>(engine, &calls, budget).is_some();
         let engine = match () {
             () if decided(Engine::Monitor) => "a monitor",
             () if decided(Engine::Zones) => "zones",
@@ -368,9 +366,19 @@ fn engines<M: Sequential>(
     found.join(" and ")
 }
 
+/// Groups the indices of equal keys, in key order. Indices let all models share one map type.
+fn indices_by_key(keys: &[u64]) -> Vec<Vec<usize>> {
+    let mut groups: BTreeMap<u64, Vec<usize>> = BTreeMap::new();
+    for (at, key) in keys.iter().enumerate() {
+        groups.entry(*key).or_default().push(at);
+    }
+    groups.into_values().collect()
+}
+
 /// Numbers calls in the order of their times, which is the order they have in a history.
 fn in_order<O, R>(mut calls: Vec<Call<O, R>>) -> History<O, R> {
-    calls.sort_by_key(|call| call.called);
+    // Sorts (time, index) pairs, so all models share one copy of the sort.
+    calls.sort_by_cached_key(|call| call.called);
     for (number, call) in calls.iter_mut().enumerate() {
         call.id = CallId(number as u64);
     }

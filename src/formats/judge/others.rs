@@ -1,7 +1,6 @@
 //! Jepsen's checks that ask no sequential model, or not it alone: sets and queues by what is lost,
 //! counters by their bounds, identifiers, banks, long forks, logs.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use rehearsal_sim::check::bank::{Bank, BankOp, BankReply, bank};
@@ -16,11 +15,8 @@ use rehearsal_sim::service::{Outcome, Sequential};
 
 use super::catalog::Model;
 use super::objects::Collected;
-use super::{Case, Finding, Meaning, in_order};
+use super::{Case, Finding, Meaning, in_order, indices_by_key};
 use crate::formats::{Ending, Operation, ReadError, Value};
-
-/// The calls on one object.
-type Calls<M> = Vec<Call<<M as Sequential>::Operation, <M as Sequential>::Reply>>;
 
 /// An operation that hands out an identifier.
 #[derive(Clone)]
@@ -39,15 +35,15 @@ impl Case<'_> {
         collected: Collected<M>,
         check: impl Fn(&History<M::Operation, M::Reply>) -> (Verdict, Vec<String>),
     ) -> Finding {
-        let mut by_key: BTreeMap<u64, Calls<M>> = BTreeMap::new();
-        let mut all = Vec::new();
-        for call in collected.calls {
-            all.push(erased(&call));
-            by_key.entry(call.operation.key).or_default().push(unkeyed(call));
-        }
+        let keys: Vec<u64> = collected.calls.iter().map(|call| call.operation.key).collect();
+        let by_key = indices_by_key(&keys);
+        let all = collected.calls.iter().map(erased).collect();
+        let mut remaining: Vec<_> = collected.calls.into_iter().map(Some).collect();
         let objects = by_key.len();
         let mut verdict = Verdict::Pass;
-        for (_, calls) in by_key {
+        for indices in by_key {
+            let calls =
+                indices.iter().filter_map(|at| remaining[*at].take()).map(unkeyed).collect();
             let (found, notes) = check(&in_order(calls));
             self.notes.extend(notes.iter().map(|note| self.names.tell(note)));
             // The first that is broken is told, or else the first that could not be judged.
