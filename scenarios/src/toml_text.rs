@@ -1,96 +1,130 @@
-//! Writing values as TOML: one in a line, and a whole scenario as a file.
+//! Writes JSON values as TOML: inline values and whole scenario files.
+
+use std::collections::BTreeMap;
+use std::fmt;
 
 use serde_json::{Map, Value};
+use toml_writer::{
+    ToTomlKey, ToTomlValue, TomlKey, TomlKeyBuilder, TomlStringBuilder, TomlWrite, WriteTomlValue,
+};
 
 use crate::language::SECTIONS;
 
-/// The keys of the top level, in the order in which they tell what a scenario is.
-const TOP: [&str; 6] = ["title", "protocol", "bug", "duration", "heal", "seed"];
-/// The keys of a fault that say when, before the others.
-const WHEN: [&str; 7] = ["at", "every", "on", "after", "times", "until", "for"];
+/// Top-level keys that are written first.
+const TOP_KEYS: [&str; 6] = ["title", "protocol", "bug", "duration", "heal", "seed"];
+/// Keys of a fault that are written first.
+const TIMING_KEYS: [&str; 7] = ["at", "every", "on", "after", "times", "until", "for"];
 
-/// A key, in quotes where TOML wants them.
-pub(crate) fn key(key: &str) -> String {
-    let bare = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '-';
-    if !key.is_empty() && key.chars().all(bare) { key.to_owned() } else { string(key) }
+/// Formats a key, in double quotes if necessary.
+pub(crate) fn key(name: &str) -> String {
+    toml_key(name).to_toml_key()
 }
 
-/// A value; tables are written inline, and what is not there (`null`) is left out of them.
+fn toml_key(name: &str) -> TomlKey<'_> {
+    let builder = TomlKeyBuilder::new(name);
+    builder.as_unquoted().unwrap_or_else(|| builder.as_basic())
+}
+
+/// Formats a value on one line. Null entries of tables are omitted.
 pub(crate) fn value(value: &Value) -> String {
-    match value {
-        Value::Null => "\"\"".to_owned(),
-        Value::Bool(flag) => flag.to_string(),
-        Value::Number(number) => number.to_string(),
-        Value::String(text) => string(text),
-        Value::Array(items) => {
-            let items: Vec<String> = items.iter().map(self::value).collect();
-            format!("[{}]", items.join(", "))
-        }
-        Value::Object(table) => {
-            let entries: Vec<String> = table
-                .iter()
-                .filter(|(_, value)| !value.is_null())
-                .map(|(name, value)| format!("{} = {}", key(name), self::value(value)))
-                .collect();
-            if entries.is_empty() { "{}".into() } else { format!("{{ {} }}", entries.join(", ")) }
+    Inline(value).to_toml_value()
+}
+
+struct Inline<'a>(&'a Value);
+
+impl WriteTomlValue for Inline<'_> {
+    fn write_toml_value<W: TomlWrite + ?Sized>(&self, out: &mut W) -> fmt::Result {
+        match self.0 {
+            Value::Null => out.value(""),
+            Value::Bool(flag) => out.value(flag),
+            // Labels of stored results use JSON's notation: `1e-7`, not `0.0000001`.
+            Value::Number(number) => write!(out, "{number}"),
+            Value::String(text) => out.value(TomlStringBuilder::new(text).as_basic()),
+            Value::Array(items) => out.value(items.iter().map(Inline).collect::<Vec<_>>()),
+            Value::Object(table) => {
+                let mut entries = BTreeMap::new();
+                for (name, value) in table.iter().filter(|(_, value)| !value.is_null()) {
+                    entries.insert(toml_key(name), Inline(value));
+                }
+                out.value(entries)
+            }
         }
     }
 }
 
-/// A basic string. TOML knows the escapes of JSON, except that it wants the delete character
-/// escaped as well.
-fn string(text: &str) -> String {
-    Value::from(text).to_string().replace('\u{7f}', "\\u007f")
-}
-
-/// A scenario as a file: the top level, the tables, and the lists of tables, each in the order of the
-/// language.
+/// Formats a scenario file: top-level keys, then tables, then arrays of tables.
 pub(crate) fn document(scenario: &Map<String, Value>) -> String {
-    let mut page = String::new();
-    let is_list = |value: &Value| {
-        value
-            .as_array()
-            .is_some_and(|items| !items.is_empty() && items.iter().all(Value::is_object))
-    };
-    let is_plain = |value: &Value| !value.is_object() && !is_list(value);
-    let mut plain: Vec<(&String, &Value)> =
-        scenario.iter().filter(|(_, value)| is_plain(value)).collect();
-    plain.sort_by_key(|(key, _)| place(&TOP, key));
-    for (key, value) in plain {
-        if !value.as_array().is_some_and(Vec::is_empty) {
-            page += &line(key, value);
+    let (mut top, mut tables, mut arrays) = (String::new(), String::new(), String::new());
+    for (name, content) in ordered(scenario, &TOP_KEYS, TOP_KEYS.len()) {
+        if !content.is_object() && array_of_tables(content).is_none() {
+            top += &line(name, content);
         }
     }
-    let section = |key: &str| SECTIONS.iter().position(|name| *name == key).unwrap_or(1);
-    let mut tables: Vec<&String> =
-        scenario.keys().filter(|key| scenario[*key].is_object()).collect();
-    tables.sort_by_key(|key| section(key));
-    for name in tables {
-        page += &format!("\n[{}]\n", key(name));
-        let keys = scenario[name].as_object().expect("only tables").iter();
-        for (key, value) in keys.filter(|(_, value)| !value.is_null()) {
-            page += &line(key, value);
+    // A protocol's table is not among the sections, and follows the first.
+    for (name, content) in ordered(scenario, &SECTIONS, 1) {
+        if let Value::Object(table) = content {
+            tables += &format!("\n[{}]\n", key(name));
+            for (name, content) in table.iter().filter(|(_, content)| !content.is_null()) {
+                tables += &line(name, content);
+            }
+        }
+        for table in array_of_tables(content).unwrap_or_default() {
+            arrays += &format!("\n[[{}]]\n", key(name));
+            for (name, content) in ordered(table, &TIMING_KEYS, TIMING_KEYS.len()) {
+                arrays += &line(name, content);
+            }
         }
     }
-    let mut lists: Vec<&String> = scenario.keys().filter(|key| is_list(&scenario[*key])).collect();
-    lists.sort_by_key(|key| section(key));
-    for name in lists {
-        for item in scenario[name].as_array().expect("only lists") {
-            page += &format!("\n[[{}]]\n", key(name));
-            let mut keys: Vec<(&String, &Value)> = item.as_object().into_iter().flatten().collect();
-            keys.sort_by_key(|(key, _)| place(&WHEN, key));
-            keys.into_iter().for_each(|(key, value)| page += &line(key, value));
-        }
-    }
-    page
+    top + &tables + &arrays
 }
 
-/// A key with its value, as a line.
+fn array_of_tables(value: &Value) -> Option<Vec<&Map<String, Value>>> {
+    value.as_array()?.iter().map(Value::as_object).collect()
+}
+
 fn line(name: &str, content: &Value) -> String {
     format!("{} = {}\n", key(name), value(content))
 }
 
-/// Where a key stands among those that have a place; all others come after them.
-fn place(order: &[&str], key: &str) -> usize {
-    order.iter().position(|known| *known == key).unwrap_or(order.len())
+/// Sorts entries by the position of their key in `order`. Other keys have position `unlisted`.
+pub(crate) fn ordered<'a>(
+    table: &'a Map<String, Value>,
+    order: &[&str],
+    unlisted: usize,
+) -> Vec<(&'a str, &'a Value)> {
+    let mut entries: Vec<_> = table.iter().map(|(name, value)| (name.as_str(), value)).collect();
+    entries.sort_by_key(|(name, _)| order.iter().position(|key| key == name).unwrap_or(unlisted));
+    entries
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn document_format_is_stable() {
+        let scenario = json!({
+            "duration": "1s", "title": "a \"b\"\n", "bug": [],
+            "raft": { "unset": null, "x": { "b.c": [1, 2.0, 1e-7], "a": {}, "unset": null } },
+            "cluster": { "servers": 3 },
+            "fault": [{ "crash": "n1", "for": "2s", "at": "1s" }]
+        });
+        let expected = r#"title = "a \"b\"\n"
+duration = "1s"
+
+[cluster]
+servers = 3
+
+[raft]
+x = { a = {}, "b.c" = [1, 2.0, 1e-7] }
+
+[[fault]]
+at = "1s"
+for = "2s"
+crash = "n1"
+"#;
+        assert_eq!(document(scenario.as_object().unwrap()), expected);
+    }
 }
