@@ -56,15 +56,14 @@ impl<'a> Desk<'a> {
         elsewhere: &BTreeSet<String>,
         known: &[&str],
     ) -> Option<T> {
+        let value = self.table_without(path, elsewhere)?;
+        self.peel(path, value, known, deserialize)
+    }
+
+    fn table_without(&mut self, path: &Path, excluded: &BTreeSet<String>) -> Option<Value> {
         let mut value = self.table_value(path)?;
-        let table = value.as_object_mut().expect("a table");
-        table.retain(|key, _| !elsewhere.contains(key));
-        self.peel(path, value, known, |value| {
-            serde_path_to_error::deserialize::<_, T>(value).map_err(|error| Complaint {
-                path: steps(error.path()),
-                message: error.inner().to_string(),
-            })
-        })
+        value.as_object_mut().expect("a table").retain(|key, _| !excluded.contains(key));
+        Some(value)
     }
 
     /// The table at `path` as JSON; an empty one where there is none, a finding where there is
@@ -81,22 +80,34 @@ impl<'a> Desk<'a> {
         }
     }
 
-    /// Reads `value` again and again, each time without what was wrong the last time, so that one
-    /// mistake does not hide the next.
+    /// Parses `value` with `attempt`, or reports all its errors.
     pub(crate) fn peel<T>(
+        &mut self,
+        base: &Path,
+        value: Value,
+        known: &[&str],
+        mut attempt: impl FnMut(&Value) -> Result<T, Complaint>,
+    ) -> Option<T> {
+        let parsed = attempt(&value).ok();
+        if parsed.is_none() {
+            self.report_errors(base, value, known, &mut |value| attempt(value).err());
+        }
+        parsed
+    }
+
+    /// Reports an error, removes the offending key and retries, so that one error does not hide the
+    /// next. Takes a trait object so that it is compiled once for all tables.
+    fn report_errors(
         &mut self,
         base: &Path,
         mut value: Value,
         known: &[&str],
-        mut attempt: impl FnMut(&Value) -> Result<T, Complaint>,
-    ) -> Option<T> {
-        let mut removed: BTreeSet<Path> = BTreeSet::new();
-        loop {
-            let complaint = match attempt(&value) {
-                Ok(read) if removed.is_empty() => return Some(read),
-                Ok(_) => return None,
-                Err(complaint) => complaint,
-            };
+        first_error: &mut dyn FnMut(&Value) -> Option<Complaint>,
+    ) {
+        let mut removed: Vec<Path> = Vec::new();
+        while removed.len() <= MOST_MISTAKES
+            && let Some(complaint) = first_error(&value)
+        {
             let missing = diagnose::missing_field(&complaint.message);
             let is_echo = match missing {
                 Some(field) => removed.contains(&complaint.path.key(field)),
@@ -120,12 +131,21 @@ impl<'a> Desk<'a> {
                     culprit = culprit.key(field);
                 }
             }
-            culprit = remove(&mut value, culprit)?;
-            removed.insert(culprit);
-            if removed.len() > MOST_MISTAKES {
-                return None;
-            }
+            let Some(culprit) = remove(&mut value, culprit) else { return };
+            removed.push(culprit);
         }
+    }
+}
+
+/// Deserializes a value. Use this throughout the crate: every other deserializer type compiles
+/// another copy of the derived code.
+pub(crate) fn deserialize<T: DeserializeOwned>(value: &Value) -> Result<T, Complaint> {
+    serde_path_to_error::deserialize(value).map_err(Complaint::from)
+}
+
+impl From<serde_path_to_error::Error<serde_json::Error>> for Complaint {
+    fn from(error: serde_path_to_error::Error<serde_json::Error>) -> Complaint {
+        Complaint { path: steps(error.path()), message: error.inner().to_string() }
     }
 }
 

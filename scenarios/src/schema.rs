@@ -7,7 +7,6 @@ use schemars::generate::{SchemaGenerator, SchemaSettings};
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
-use crate::diagnose;
 use crate::language::{
     BitRot, BurstPhase, BurstTable, ClockDrift, ClockShift, ClockTable, CrashLoop, DailyTable,
     DiskSlow, DiskTable, ExpectTable, FAULT_KINDS, FaultTable, Fire, HotTable, LimitsTable,
@@ -16,6 +15,8 @@ use crate::language::{
     TopologyTable, WorkloadTable,
 };
 use crate::matrix::MOST_POINTS;
+use crate::read::{Complaint, deserialize};
+use crate::{diagnose, toml_text};
 
 /// The schema (draft 2020-12) of every scenario that these protocols can be given.
 pub fn schema(catalog: &[Entry]) -> Value {
@@ -89,30 +90,32 @@ pub fn schema(catalog: &[Entry]) -> Value {
 /// The schema of a table, in place of a reference to it.
 fn object<T: JsonSchema + DeserializeOwned>(generator: &mut SchemaGenerator) -> Value {
     let mut schema = T::json_schema(generator).to_value();
-    let refusal = T::deserialize(nobodys_key()).err().map(|error| error.to_string());
-    schema[ORDER] = json!(diagnose::expected_names(&refusal.unwrap_or_default()));
+    schema[ORDER] = key_order(deserialize::<T>(&unknown_key()).err());
     schema
 }
 
 /// Adds the order of the keys to the definition of a table that stands inside of others.
 fn inner<T: JsonSchema + DeserializeOwned>(definitions: &mut Map<String, Value>) {
     let definition = definitions.get_mut(T::schema_name().as_ref());
-    let refusal = T::deserialize(nobodys_key()).err().map(|error| error.to_string());
     definition.expect("some table has it")[ORDER] =
-        json!(diagnose::expected_names(&refusal.unwrap_or_default()));
+        key_order(deserialize::<T>(&unknown_key()).err());
 }
 
-/// The order in which the keys of a table were declared: schemas list them by the alphabet, but
-/// people should read of `at` before `for`. The refusal of a key that nobody has names them all.
+/// Extracts a table's keys from serde's unknown-field error, which lists them in declaration order.
+fn key_order(error: Option<Complaint>) -> Value {
+    json!(diagnose::expected_names(&error.map(|error| error.message).unwrap_or_default()))
+}
+
+/// The schema keyword for the declaration order of keys; `properties` is sorted alphabetically.
 pub(crate) const ORDER: &str = "x-order";
 
-fn nobodys_key() -> Value {
+fn unknown_key() -> Value {
     json!({ "": null })
 }
 
 /// Adds the order of the keys to a protocol's table and to the tables in it, reached by `within`.
 fn add_order(root: &mut Value, at: &str, entry: &Entry, within: &dyn Fn(Value) -> Value) {
-    let refusal = (entry.configure)(&within(nobodys_key())).err().map(|error| error.message);
+    let refusal = (entry.configure)(&within(unknown_key())).err().map(|error| error.message);
     let refusal = refusal.unwrap_or_default();
     let names: Vec<String> =
         diagnose::expected_names(&refusal).into_iter().map(str::to_owned).collect();
@@ -323,11 +326,8 @@ fn without_null(schema: &mut Value) {
 pub(crate) fn keys(table: &Value) -> Vec<(&str, &Value)> {
     let order: Vec<&str> =
         table[ORDER].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
-    let place = |key: &str| order.iter().position(|name| *name == key).unwrap_or(order.len());
-    let properties = table["properties"].as_object().into_iter().flatten();
-    let mut keys: Vec<(&str, &Value)> = properties.map(|(key, v)| (key.as_str(), v)).collect();
-    keys.sort_by_key(|(key, _)| place(key));
-    keys
+    let properties = table["properties"].as_object();
+    properties.map_or_else(Vec::new, |table| toml_text::ordered(table, &order, order.len()))
 }
 
 /// Follows a reference of the schema to what it means.

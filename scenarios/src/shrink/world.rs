@@ -122,7 +122,7 @@ fn fewer_items(bench: &mut Bench<'_>, path: &[&str]) {
 /// A law becomes its median, as round as can be.
 fn constant(bench: &mut Bench<'_>, path: &[&str]) {
     let value = bench.best.draft.get(path).cloned().unwrap_or_default();
-    let Ok(law) = serde_json::from_value::<Law>(value) else { return };
+    let Ok(law) = crate::read::deserialize::<Law>(&value) else { return };
     if matches!(law, Law::Constant(_)) || law.check().is_err() {
         return;
     }
