@@ -1,12 +1,35 @@
-//! Finds the scenarios of the library: a file in a topic's folder is one, and nobody registers it.
+//! Bundles the scenario library: every file in the folders that `TOPICS` lists.
 //! The checks of `rehearsal validate` are found in the same way, in `validation/<topic>/`.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
-/// Folders that are no topics.
-const OTHERS: [&str; 5] = ["src", "tests", "target", "gallery", CHECKS];
+/// The topic folders, sorted. Cargo watches folders recursively, so discovering them in the package
+/// root would rebuild the crate after every edit to its tests.
+const TOPICS: &[&str] = &[
+    "bank",
+    "chandy-lamport",
+    "clock-sync",
+    "consensus",
+    "controller",
+    "counter",
+    "faults",
+    "hashing",
+    "lessons",
+    "load-balancing",
+    "lock",
+    "multi-paxos",
+    "naive-broadcast",
+    "paxos",
+    "ping",
+    "primary-backup",
+    "raft",
+    "shared-set",
+    "streams",
+    "transfer",
+    "work-queue",
+];
 /// The folder of the checks, which has topics of its own.
 const CHECKS: &str = "validation";
 
@@ -14,8 +37,8 @@ fn main() -> io::Result<()> {
     let root = PathBuf::from(env::var_os("CARGO_MANIFEST_DIR").expect("cargo sets it"));
     let out = PathBuf::from(env::var_os("OUT_DIR").expect("cargo sets it"));
     let (mut all, mut bases, mut data) = (String::new(), String::new(), String::new());
-    for topic in topics(&root)? {
-        for (stem, bundled) in files(&root, &topic)? {
+    for topic in TOPICS {
+        for (stem, bundled) in files(&root, topic)? {
             let list = match stem.as_str() {
                 stem if stem.ends_with(".csv") => &mut data,
                 stem if stem.starts_with('_') => &mut bases,
@@ -54,9 +77,7 @@ fn main() -> io::Result<()> {
 fn topics(root: &Path) -> io::Result<Vec<String>> {
     // A new topic changes the folder itself.
     println!("cargo::rerun-if-changed={}", root.display());
-    let is_topic = |name: &String| {
-        root.join(name).is_dir() && !OTHERS.contains(&name.as_str()) && !name.starts_with('.')
-    };
+    let is_topic = |name: &String| root.join(name).is_dir() && !name.starts_with('.');
     Ok(names(root)?.into_iter().filter(is_topic).collect())
 }
 

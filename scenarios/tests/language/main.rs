@@ -4,6 +4,7 @@ mod broken;
 mod catalog;
 mod damage;
 mod generated;
+mod library;
 mod loads;
 mod matrix;
 mod meaning;
