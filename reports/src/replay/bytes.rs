@@ -1,4 +1,4 @@
-//! Numbers and texts as bytes, and bytes as letters.
+//! Variable-length encoding and compression of replay data.
 
 use std::io::Write as _;
 
@@ -37,21 +37,6 @@ pub(super) fn deflate(bytes: &[u8]) -> Vec<u8> {
     packed.finish().expect("memory takes bytes")
 }
 
-/// Bytes as letters that every page can hold: base64 of RFC 4648, padded.
-pub(super) fn base64(bytes: &[u8]) -> String {
-    const LETTERS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    let mut text = String::with_capacity(bytes.len().div_ceil(3) * 4);
-    for three in bytes.chunks(3) {
-        let byte = |at: usize| u32::from(three.get(at).copied().unwrap_or(0));
-        let bits = (byte(0) << 16) | (byte(1) << 8) | byte(2);
-        for at in 0..4 {
-            let letter = LETTERS[(bits >> (18 - 6 * at)) as usize & 63];
-            text.push(if at <= three.len() { char::from(letter) } else { '=' });
-        }
-    }
-    text
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -66,12 +51,5 @@ mod tests {
         assert_eq!([signed(0), signed(-1), signed(1), signed(-64)], [[0], [1], [2], [127]]);
         assert_eq!(signed(64), [0x80, 1]);
         assert_eq!(signed(i64::MIN).len(), 10);
-    }
-
-    #[test]
-    fn base64_is_that_of_the_rfc() {
-        let texts = ["", "f", "fo", "foo", "foob", "fooba", "foobar"];
-        let coded = ["", "Zg==", "Zm8=", "Zm9v", "Zm9vYg==", "Zm9vYmE=", "Zm9vYmFy"];
-        assert_eq!(texts.map(|text| base64(text.as_bytes())), coded);
     }
 }

@@ -6,9 +6,10 @@
 
 use std::collections::HashMap;
 
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use rehearsal_sim::record::{Record, Row, RowKind};
 
-use super::bytes::{base64, deflate, put_bytes, put_signed, put_unsigned};
+use super::bytes::{deflate, put_bytes, put_signed, put_unsigned};
 use super::words::Words;
 
 /// Runs up to this long are told to the nanosecond.
@@ -25,7 +26,7 @@ pub(super) fn pack(record: &Record) -> String {
     for row in record.trace.rows() {
         columns.add(&row);
     }
-    base64(&deflate(&columns.write()))
+    BASE64_STANDARD.encode(deflate(&columns.write()))
 }
 
 /// A copy of a message under way.
