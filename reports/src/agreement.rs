@@ -9,6 +9,7 @@ use crate::chart::frame::{self, EndLabel};
 use crate::chart::lines::{self, FOOT, Line};
 use crate::chart::{VARIANTS, WIDTH, X0, X1};
 use crate::format::px;
+use crate::sort::CompactSort;
 
 const TOP: u32 = 30;
 const HEIGHT: u32 = 260;
@@ -103,7 +104,7 @@ pub fn draw(picture: &Agreement) -> Option<String> {
 fn along(picture: &Agreement) -> Axis {
     let mut places: Vec<f64> =
         picture.lines.iter().flat_map(|line| &line.points).map(|at| at.at).collect();
-    places.sort_by(f64::total_cmp);
+    places.compact_sort_by(f64::total_cmp);
     places.dedup();
     // Of many places a few are named.
     let every = places.len().div_ceil(12).max(1);

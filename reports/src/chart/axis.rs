@@ -6,6 +6,7 @@ use plotters::coord::ranged1d::{KeyPointHint, NoDefaultFormatting, Ranged, Value
 
 use super::{FONT, WIDTH, X0, X1};
 use crate::format;
+use crate::sort::CompactSort;
 
 const SECOND: u64 = 1_000_000_000;
 /// The room for a label left of the axis.
@@ -118,7 +119,7 @@ impl Axis {
         };
         let mut axis = Axis { lo, hi, log, ticks: Vec::new() };
         let mut sorted: Vec<&(f64, &str)> = values.iter().collect();
-        sorted.sort_by(|a, b| a.0.total_cmp(&b.0));
+        sorted.compact_sort_by(|a, b| a.0.total_cmp(&b.0));
         let mut taken = f64::MIN;
         for (at, text) in sorted {
             // A name that would run into its neighbour is cut, a number is left to the grid line.

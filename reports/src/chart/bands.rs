@@ -13,6 +13,7 @@ use rehearsal_sim::record::FaultBand;
 use super::axis::{Axis, real};
 use super::{SMALL, X0, X1};
 use crate::format::{self, fit, px, text_width};
+use crate::sort::CompactSort;
 
 /// The height of a row of bars.
 const ROW: f64 = 17.0;
@@ -78,7 +79,7 @@ impl Bands {
         let mut top = 0.0;
         let mut lanes = Vec::new();
         for (i, (kind, mut faults)) in kinds.into_iter().enumerate() {
-            faults.sort_by_key(|fault| fault.from_ns);
+            faults.compact_sort_by_key(|fault| fault.from_ns);
             let bars = bars(&faults, axis, end_ns, join);
             let lane = lane(kind, i, top + LANE_GAP, bars, most_rows);
             top = lane.top + ROW * real(lane.rows as u64);
@@ -149,7 +150,7 @@ impl Lane {
     fn union(&self) -> Vec<(f64, f64)> {
         let mut spans: Vec<(f64, f64)> = Vec::new();
         let mut sorted: Vec<(f64, f64)> = self.bars.iter().map(|bar| (bar.x0, bar.x1)).collect();
-        sorted.sort_by(|a, b| a.0.total_cmp(&b.0));
+        sorted.compact_sort_by(|a, b| a.0.total_cmp(&b.0));
         for (x0, x1) in sorted {
             match spans.last_mut() {
                 Some(last) if x0 <= last.1 => last.1 = last.1.max(x1),

@@ -9,6 +9,7 @@ use super::bands::Bands;
 use super::lines::{self, FOOT, Line};
 use super::{FONT, Hue, RIGHT, SMALL, WIDTH, X0, X1};
 use crate::format::{self, fit, px, text_width};
+use crate::sort::CompactSort;
 
 /// Between the lanes and the plot.
 const LANES_GAP: f64 = 12.0;
@@ -163,7 +164,7 @@ pub(crate) fn end_labels(y: &Axis, labels: &[EndLabel<'_>], top: u32, height: u3
     let (top, bottom) = (f64::from(top), f64::from(top + height));
     let mut placed: Vec<(f64, &EndLabel<'_>)> =
         labels.iter().map(|label| (y.between(label.value, bottom, top), label)).collect();
-    placed.sort_by(|a, b| a.0.total_cmp(&b.0));
+    placed.compact_sort_by(|a, b| a.0.total_cmp(&b.0));
     let mut floor = top + 4.0;
     for (at, _) in &mut placed {
         *at = at.max(floor);

@@ -2,6 +2,7 @@
 //! of faults that never happened.
 
 use super::axis::real;
+use crate::sort::CompactSort;
 
 /// Pieces of a line: gaps lie between them.
 pub(crate) type Pieces = Vec<Vec<(f64, f64)>>;
@@ -52,7 +53,7 @@ impl Steps {
     ) -> Vec<Option<f64>> {
         let one = |chunk: &[Option<u64>]| {
             let mut some: Vec<u64> = chunk.iter().flatten().copied().collect();
-            some.sort();
+            some.compact_sort_by(Ord::cmp);
             (!some.is_empty()).then(|| real(pick(&some).max(1)))
         };
         values.chunks(self.merge).map(one).collect()

@@ -11,6 +11,7 @@ use crate::chart::lines::{self, FOOT, Line};
 use crate::chart::spread::{self, Spread as Band};
 use crate::chart::{Hue, VARIANTS, X0, X1};
 use crate::format::px;
+use crate::sort::CompactSort;
 
 const TOP: u32 = 10;
 const HEIGHT: u32 = 150;
@@ -116,7 +117,7 @@ impl<'a> Along<'a> {
                     Some((self.places[variant.values[self.axis]], variant.spread(measure)?))
                 };
                 let mut points: Vec<(f64, Spread)> = track.variants.iter().filter_map(at).collect();
-                points.sort_by(|a, b| a.0.total_cmp(&b.0));
+                points.compact_sort_by(|a, b| a.0.total_cmp(&b.0));
                 points
             })
             .collect();

@@ -3,6 +3,7 @@
 use rehearsal_sim::record::Head;
 
 use crate::format;
+use crate::sort::CompactSort;
 
 /// One number of a run.
 #[derive(Clone, Copy, Debug)]
@@ -97,7 +98,7 @@ impl Spread {
     /// The spread of some numbers; `None` of none.
     pub fn of(numbers: impl IntoIterator<Item = f64>) -> Option<Spread> {
         let mut sorted: Vec<f64> = numbers.into_iter().collect();
-        sorted.sort_by(f64::total_cmp);
+        sorted.compact_sort_by(f64::total_cmp);
         let at = |percent: usize| {
             let rank = (sorted.len() * percent).div_ceil(100);
             sorted.get(rank.saturating_sub(1)).copied()

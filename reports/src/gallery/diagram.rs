@@ -13,6 +13,7 @@ use super::small;
 use crate::chart::axis::real;
 use crate::format::{px, text_width};
 use crate::plot::standings::{Ranks, epoch_class};
+use crate::sort::CompactSort;
 
 const WIDTH: u32 = 280;
 const HEIGHT: u32 = 180;
@@ -85,7 +86,7 @@ fn messages(record: &Record) -> Vec<Message> {
             _ => {}
         }
     }
-    messages.sort_by_key(|message| message.sent_ns);
+    messages.compact_sort_by_key(|message| message.sent_ns);
     messages
 }
 
@@ -144,7 +145,8 @@ fn lanes(record: &Record, messages: &[Message], window: (u64, u64)) -> Vec<u32> 
     let all = 0..u32::try_from(record.nodes.len()).unwrap_or(u32::MAX);
     let mut lanes: Vec<u32> =
         all.filter(|node| is_first(*node) || busy.contains_key(node)).collect();
-    lanes.sort_by_key(|node| (!is_first(*node), std::cmp::Reverse(busy.get(node).copied())));
+    lanes
+        .compact_sort_by_key(|node| (!is_first(*node), std::cmp::Reverse(busy.get(node).copied())));
     lanes.truncate(MOST_LANES);
     lanes.sort_unstable();
     lanes
@@ -160,7 +162,7 @@ fn chosen(messages: &[Message], lanes: &[u32], window: (u64, u64)) -> Vec<Messag
         kinds.entry((!message.is_lost, &message.kind)).or_default().push(message);
     }
     let mut kinds: Vec<Vec<&Message>> = kinds.into_values().collect();
-    kinds.sort_by_key(Vec::len);
+    kinds.compact_sort_by_key(Vec::len);
     let mut shown: Vec<Message> = Vec::new();
     let count = kinds.len();
     for (at, kind) in kinds.into_iter().enumerate() {
@@ -168,7 +170,7 @@ fn chosen(messages: &[Message], lanes: &[u32], window: (u64, u64)) -> Vec<Messag
         let step = kind.len().div_ceil(room.max(1)).max(1);
         shown.extend(kind.into_iter().step_by(step).take(room).cloned());
     }
-    shown.sort_by_key(|message| (message.sent_ns, message.ended_ns));
+    shown.compact_sort_by_key(|message| (message.sent_ns, message.ended_ns));
     shown
 }
 

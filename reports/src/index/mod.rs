@@ -11,6 +11,7 @@ use rehearsal_sim::record::{Head, Judgement};
 
 use crate::format::{count, plural};
 use crate::page::shell;
+use crate::sort::CompactSort;
 
 const INDEX_STYLE: &str = include_str!("index.css");
 /// Sorts a table by the column whose head is pressed; without it the page only lacks that.
@@ -156,12 +157,12 @@ impl Shelf {
     }
 
     fn sort(&mut self) {
-        self.runs.sort_by(|a, b| {
+        self.runs.compact_sort_by(|a, b| {
             let key = |run: &Run| (severity(run.head.verdict), run.head.seed);
             key(a).cmp(&key(b)).then_with(|| a.folder.cmp(&b.folder))
         });
-        self.sweeps.sort_by(|a, b| a.folder.cmp(&b.folder));
-        self.pages.sort_by(|a, b| {
+        self.sweeps.compact_sort_by(|a, b| a.folder.cmp(&b.folder));
+        self.pages.compact_sort_by(|a, b| {
             let key = |page: &Page| (page.failed <= Some(0), page.inconclusive <= Some(0));
             key(a).cmp(&key(b)).then_with(|| a.cmp(b))
         });
@@ -182,14 +183,14 @@ fn severity(verdict: Judgement) -> u8 {
 pub fn index(found: &Index) -> String {
     let mut found = found.clone();
     found.shelves.iter_mut().for_each(Shelf::sort);
-    found.shelves.sort_by(|a, b| {
+    found.shelves.compact_sort_by(|a, b| {
         let key = |shelf: &Shelf| {
             let (failed, inconclusive) = shelf.worst();
             (!failed, !inconclusive)
         };
         key(a).cmp(&key(b)).then_with(|| (a.name(), &a.folder).cmp(&(b.name(), &b.folder)))
     });
-    found.unreadable.sort();
+    found.unreadable.compact_sort_by(Ord::cmp);
     let runs = found.shelves.iter().flat_map(|shelf| &shelf.runs);
     let tally = Tally::of(runs);
     let title = format!("{} · rehearsal", plural(tally.runs(), "run"));

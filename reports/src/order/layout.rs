@@ -5,6 +5,7 @@ use rehearsal_sim::check::Explanation;
 
 use super::{FONT, Words};
 use crate::format::{fit, text_width};
+use crate::sort::CompactSort;
 
 /// The size of the picture.
 pub(super) const WIDTH: f64 = 1000.0;
@@ -104,7 +105,7 @@ impl Layout {
     pub(super) fn line(&self) -> Vec<(f64, f64, u32)> {
         let mut placed: Vec<(&Bar, u32)> =
             self.bars.iter().filter_map(|bar| Some((bar, bar.place?))).collect();
-        placed.sort_by_key(|(_, place)| *place);
+        placed.compact_sort_by_key(|(_, place)| *place);
         let gap = (self.step / 2.0).min(26.0);
         let mut points: Vec<(f64, f64, u32)> = Vec::new();
         let mut last = 0.0_f64;
@@ -126,7 +127,7 @@ fn instants(explanation: &Explanation, words: &Words) -> (Vec<(f64, String)>, Ve
         named.push((bar.called_ns, called));
         named.extend(bar.ended_ns.map(|time| (time, ended.unwrap_or_default())));
     }
-    named.sort();
+    named.compact_sort_by(Ord::cmp);
     named.dedup_by_key(|(time, _)| *time);
     let has_open = explanation.bars.iter().any(|bar| bar.ended_ns.is_none());
     let count = named.len().max(2) - usize::from(!has_open);

@@ -9,6 +9,8 @@ use rehearsal_sim::check::Explanation;
 
 use crate::format::{fit, px};
 use layout::{BAR, Bar, LEFT, Layout, RIGHT, ROW, TOP, WIDTH};
+
+use crate::sort::CompactSort;
 pub use page::{Checked, Fact, page};
 
 /// More instants than this are not all named below the picture.
@@ -158,7 +160,7 @@ fn ticks(layout: &Layout) -> Vec<(f64, String)> {
 fn steps(explanation: &Explanation, words: &Words) -> Markup {
     let mut placed: Vec<_> = explanation.bars.iter().enumerate().collect();
     placed.retain(|(_, bar)| bar.place.is_some());
-    placed.sort_by_key(|(_, bar)| bar.place);
+    placed.compact_sort_by_key(|(_, bar)| bar.place);
     let blamed = explanation.bars.iter().enumerate().find(|(_, bar)| bar.is_blamed);
     let client = |which: usize| words.clients.get(which).map_or("", String::as_str);
     html! {

@@ -6,6 +6,7 @@ use rehearsal_sim::record::{Record, Row, RowKind, Trace, TraceRow, Violation, Vi
 use super::{Reproduce, commands};
 use crate::format::{instant, plural};
 use crate::order;
+use crate::sort::CompactSort;
 
 /// This many rows of the trace are shown.
 const ROWS: usize = 10;
@@ -136,7 +137,7 @@ fn columns(record: &Record, rows: &[TraceRow]) -> Vec<u32> {
         return (0..all).collect();
     }
     let mut nodes: Vec<u32> = rows.iter().filter_map(|row| row.node).filter(|n| *n < all).collect();
-    nodes.sort();
+    nodes.compact_sort_by(Ord::cmp);
     nodes.dedup();
     nodes
 }

@@ -11,6 +11,7 @@ use crate::chart::axis::real;
 use crate::chart::frame::TimeFrame;
 use crate::chart::{SMALL, VARIANTS, X0, X1};
 use crate::format::{self, px, text_width};
+use crate::sort::CompactSort;
 
 /// More rows of stages can not be told apart.
 const MOST_ROWS: usize = 40;
@@ -80,7 +81,7 @@ fn one(frame: &TimeFrame<'_>, course: &Course, order: &[&str]) -> Option<(String
         return None;
     }
     let mut parts: Vec<&(String, Vec<u64>)> = course.lanes.iter().collect();
-    parts.sort_by_key(|(name, _)| order.iter().position(|known| known == name));
+    parts.compact_sort_by_key(|(name, _)| order.iter().position(|known| known == name));
     let names = parts.iter().map(|(name, _)| name.as_str());
     let lanes = Lanes::new(names.enumerate().collect());
     let top = f64::from(frame.top());
@@ -153,7 +154,7 @@ pub(crate) fn stages(record: &Record) -> Drawing {
     let all = rows.len();
     if all > MOST_ROWS {
         let mut longest: Vec<u64> = rows.iter().map(Row::took).collect();
-        longest.sort_unstable_by(|a, b| b.cmp(a));
+        longest.compact_sort_by(|a, b| b.cmp(a));
         rows.retain(|row| row.took() >= longest[MOST_ROWS - 1]);
         rows.truncate(MOST_ROWS);
     }

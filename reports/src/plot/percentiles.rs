@@ -8,6 +8,7 @@ use crate::chart::axis::{Axis, real};
 use crate::chart::lines::{self, FOOT, Line};
 use crate::chart::{FONT, Hue, X0, X1, frame};
 use crate::format::{self, px, text_width};
+use crate::sort::CompactSort;
 
 const TOP: u32 = 24;
 const HEIGHT: u32 = 250;
@@ -21,7 +22,7 @@ pub(crate) fn draw(record: &Record) -> Drawing {
     }
     let mut curve: Vec<CurvePoint> =
         record.latency_curve.iter().copied().filter(|point| point.one_in >= 2).collect();
-    curve.sort_by_key(|point| point.one_in);
+    curve.compact_sort_by_key(|point| point.one_in);
     let Some(last) = curve.last() else {
         return Drawing::Nothing("Too few operations succeeded to draw latency by percentile.");
     };

@@ -9,6 +9,7 @@ use crate::chart::axis::{Axis, real};
 use crate::chart::frame::{TimeFrame, TimePlot, ceil};
 use crate::chart::{SMALL, X0, X1};
 use crate::format::{self, fit, px, text_width};
+use crate::sort::CompactSort;
 
 /// No more pieces than this are drawn: those that stand close together become one grey block.
 const MOST_PIECES: usize = 1200;
@@ -98,7 +99,7 @@ fn lanes(record: &Record) -> Vec<LaneOf<'_>> {
     };
     lanes.retain(|lane| lane.changes.iter().any(tells));
     for lane in &mut lanes {
-        lane.changes.sort_by_key(|change| change.at_ns);
+        lane.changes.compact_sort_by_key(|change| change.at_ns);
     }
     lanes
 }
@@ -315,7 +316,7 @@ impl Ranks {
         let met = |health| record.standings.iter().any(|change| change.health == health);
         let down = met(Health::Down);
         let mut ranks: Vec<_> = self.met.iter().filter(|(rank, _)| !rank.is_empty()).collect();
-        ranks.sort_by(|a, b| b.1.share.total_cmp(&a.1.share));
+        ranks.compact_sort_by(|a, b| b.1.share.total_cmp(&a.1.share));
         html! {
             p class="legend" {
                 @for (rank, form) in ranks {

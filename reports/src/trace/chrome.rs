@@ -11,6 +11,7 @@ use rehearsal_sim::record::{Record, Row, RowKind};
 use serde_json::{Value, json};
 
 use super::{Selection, kind_of_message, message, name};
+use crate::sort::CompactSort;
 
 /// The process.
 const RUN: u32 = 1;
@@ -38,7 +39,7 @@ pub(super) fn write(record: &Record, selection: &Selection) -> String {
         events.marks(row);
     }
     // At one instant slices come first, as they were made first.
-    events.events.sort_by_key(|(at_ns, _)| *at_ns);
+    events.events.compact_sort_by_key(|(at_ns, _)| *at_ns);
     let mut out = "{\"displayTimeUnit\":\"ns\",\"traceEvents\":[\n".to_owned();
     let names: Vec<String> = events.names().iter().map(Value::to_string).collect();
     out += &names.join(",\n");

@@ -7,6 +7,7 @@ use rehearsal_sim::record::{Record, Row, RowKind};
 use rehearsal_sim::time::SimTime;
 
 use super::{Selection, contents, message, name, one_line};
+use crate::sort::CompactSort;
 
 /// The width of a line.
 const WIDTH: usize = 120;
@@ -61,7 +62,7 @@ impl<'a> Columns<'a> {
 
 pub(super) fn write(record: &Record, selection: &Selection) -> String {
     let mut nodes: Vec<u32> = selection.rows(record).filter_map(|row| row.node).collect();
-    nodes.sort();
+    nodes.compact_sort_by(Ord::cmp);
     nodes.dedup();
     let columns = Columns::new(record, nodes);
     let mut out = columns.head() + "\n";
