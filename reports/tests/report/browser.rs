@@ -1,5 +1,5 @@
 //! The pages in a real browser: nothing overflows the page, no text leaves its picture, no label
-//! lies on another. Without Chromium this is skipped, except where the build must know (`CI`).
+//! lies on another. Requires Chromium.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -110,14 +110,11 @@ document.getElementById("out").textContent = "BEGIN\n" + out.join("\n") + "\nEND
 }
 
 #[test]
+#[ignore = "full tier"]
 fn nothing_overflows_in_a_browser() {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("reports");
     let names = write_samples(&folder);
-    let Some(chromium) = chromium() else {
-        assert!(std::env::var_os("CI").is_none(), "chromium is not installed");
-        println!("skipped: chromium is not installed");
-        return;
-    };
+    let chromium = chromium().expect("the full tier needs Chromium or Chrome on the PATH");
     let probe = folder.join("probe.html");
     fs::write(&probe, probe_page(&folder, &names)).unwrap();
     let profile = folder.join(format!("profile-{}", std::process::id()));

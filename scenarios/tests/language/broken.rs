@@ -2,7 +2,7 @@
 //! `REHEARSAL_REWRITE=1` writes the messages anew: read them before they are committed.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::{MAIN_SEPARATOR, Path, PathBuf};
 
 use rehearsal_scenarios::{Report, Request, load, load_all};
 
@@ -35,7 +35,7 @@ fn broken_files_are_explained() {
             Err(report) => report.render(false),
         };
         // Where the repository lies is no part of the message.
-        let prefix = format!("{}/", folder().display());
+        let prefix = format!("{}{MAIN_SEPARATOR}", folder().display());
         let rendered = rendered.replace(&prefix, "");
         let beside = file.with_extension("txt");
         if rewrite {

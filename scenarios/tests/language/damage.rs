@@ -1,7 +1,7 @@
 //! Scenarios damaged at random: whatever stands in a file, it is explained or it loads.
 
 use proptest::prelude::*;
-use proptest::test_runner::{Config, RngSeed};
+use proptest::test_runner::{Config, RngSeed, TestRunner};
 use rehearsal_scenarios::{Report, Request, load_all_text};
 
 use crate::catalog::CATALOG;
@@ -151,26 +151,39 @@ fn the_whole_text_is_right() {
     assert_eq!(loaded.points.len(), 4);
 }
 
-proptest! {
-    // The same cases every time: who sees one fail can see it again.
-    #![proptest_config(Config {
+/// Loads randomly damaged scenarios. The seed is fixed, so failures are reproducible.
+fn load_random_damage(cases: u32) {
+    let config = Config {
         rng_seed: RngSeed::Fixed(1),
         failure_persistence: None,
-        ..Config::with_cases(20_000)
-    })]
-
-    #[test]
-    fn damage_is_explained(damages in proptest::collection::vec(damage(), 1..6)) {
-        let mut text = WHOLE.as_bytes().to_vec();
-        for damage in &damages {
-            apply(&mut text, damage);
-        }
-        load_damaged(&text);
-    }
+        ..Config::with_cases(cases)
+    };
+    let result =
+        TestRunner::new(config).run(&proptest::collection::vec(damage(), 1..6), |damages| {
+            let mut text = WHOLE.as_bytes().to_vec();
+            for damage in &damages {
+                apply(&mut text, damage);
+            }
+            load_damaged(&text);
+            Ok(())
+        });
+    result.unwrap();
 }
 
-/// A mebibyte of mistakes takes no longer to explain than to read.
 #[test]
+fn damage_is_explained() {
+    load_random_damage(500);
+}
+
+#[test]
+#[ignore = "full tier"]
+fn damage_is_explained_in_many_cases() {
+    load_random_damage(20_000);
+}
+
+/// Files near the size limit that consist of errors still get a valid report.
+#[test]
+#[ignore = "full tier"]
 fn floods_are_survived() {
     let head = "protocol = \"raft\"\nduration = \"20s\"\n";
     let keys: String = (0..60_000).map(|n| format!("k{n} = 1\n")).collect();

@@ -1,7 +1,7 @@
 //! Files, `extends`, `--set` and `--bug`: what wins, and where a message points.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::{MAIN_SEPARATOR, Path, PathBuf};
 
 use rehearsal_scenarios::{Loaded, Report, Request, load, load_all};
 use rehearsal_sim::law::Law;
@@ -42,7 +42,7 @@ impl Folder {
     #[track_caller]
     fn wrong(&self, file: &str, set: &[&str], bug: &[&str]) -> String {
         let report = self.load(file, set, bug).expect_err("something is wrong");
-        report.render(false).replace(&format!("{}/", self.0.display()), "")
+        report.render(false).replace(&format!("{}{MAIN_SEPARATOR}", self.0.display()), "")
     }
 }
 
