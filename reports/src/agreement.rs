@@ -9,7 +9,7 @@ use crate::chart::frame::{self, EndLabel};
 use crate::chart::lines::{self, FOOT, Line};
 use crate::chart::{VARIANTS, WIDTH, X0, X1};
 use crate::format::px;
-use crate::sort::CompactSort;
+use rehearsal_core::sort::CompactSort;
 
 const TOP: u32 = 30;
 const HEIGHT: u32 = 260;

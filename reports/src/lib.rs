@@ -35,7 +35,6 @@ pub mod order;
 mod page;
 pub mod plot;
 mod replay;
-mod sort;
 pub mod trace;
 
 pub use page::{Reproduce, is_page, report, report_with};

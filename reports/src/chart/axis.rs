@@ -6,7 +6,7 @@ use plotters::coord::ranged1d::{KeyPointHint, NoDefaultFormatting, Ranged, Value
 
 use super::{FONT, WIDTH, X0, X1};
 use crate::format;
-use crate::sort::CompactSort;
+use rehearsal_core::sort::CompactSort;
 
 const SECOND: u64 = 1_000_000_000;
 /// The room for a label left of the axis.

@@ -13,7 +13,7 @@ use rehearsal_sim::record::FaultBand;
 use super::axis::{Axis, real};
 use super::{SMALL, X0, X1};
 use crate::format::{self, fit, px, text_width};
-use crate::sort::CompactSort;
+use rehearsal_core::sort::CompactSort;
 
 /// The height of a row of bars.
 const ROW: f64 = 17.0;

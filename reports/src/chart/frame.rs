@@ -9,7 +9,7 @@ use super::bands::Bands;
 use super::lines::{self, FOOT, Line};
 use super::{FONT, Hue, RIGHT, SMALL, WIDTH, X0, X1};
 use crate::format::{self, fit, px, text_width};
-use crate::sort::CompactSort;
+use rehearsal_core::sort::CompactSort;
 
 /// Between the lanes and the plot.
 const LANES_GAP: f64 = 12.0;

@@ -2,7 +2,7 @@
 //! of faults that never happened.
 
 use super::axis::real;
-use crate::sort::CompactSort;
+use rehearsal_core::sort::CompactSort;
 
 /// Pieces of a line: gaps lie between them.
 pub(crate) type Pieces = Vec<Vec<(f64, f64)>>;

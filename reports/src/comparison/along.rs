@@ -11,7 +11,7 @@ use crate::chart::lines::{self, FOOT, Line};
 use crate::chart::spread::{self, Spread as Band};
 use crate::chart::{Hue, VARIANTS, X0, X1};
 use crate::format::px;
-use crate::sort::CompactSort;
+use rehearsal_core::sort::CompactSort;
 
 const TOP: u32 = 10;
 const HEIGHT: u32 = 150;

@@ -3,7 +3,7 @@
 use rehearsal_sim::record::Head;
 
 use crate::format;
-use crate::sort::CompactSort;
+use rehearsal_core::sort::CompactSort;
 
 /// One number of a run.
 #[derive(Clone, Copy, Debug)]

@@ -5,7 +5,7 @@ use rehearsal_sim::check::Explanation;
 
 use super::{FONT, Words};
 use crate::format::{fit, text_width};
-use crate::sort::CompactSort;
+use rehearsal_core::sort::CompactSort;
 
 /// The size of the picture.
 pub(super) const WIDTH: f64 = 1000.0;

@@ -10,8 +10,8 @@ use rehearsal_sim::check::Explanation;
 use crate::format::{fit, px};
 use layout::{BAR, Bar, LEFT, Layout, RIGHT, ROW, TOP, WIDTH};
 
-use crate::sort::CompactSort;
 pub use page::{Checked, Fact, page};
+use rehearsal_core::sort::CompactSort;
 
 /// More instants than this are not all named below the picture.
 const MOST_TICKS: usize = 10;

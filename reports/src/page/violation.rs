@@ -6,7 +6,7 @@ use rehearsal_sim::record::{Record, Row, RowKind, Trace, TraceRow, Violation, Vi
 use super::{Reproduce, commands};
 use crate::format::{instant, plural};
 use crate::order;
-use crate::sort::CompactSort;
+use rehearsal_core::sort::CompactSort;
 
 /// This many rows of the trace are shown.
 const ROWS: usize = 10;

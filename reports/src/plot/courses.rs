@@ -11,7 +11,7 @@ use crate::chart::axis::real;
 use crate::chart::frame::TimeFrame;
 use crate::chart::{SMALL, VARIANTS, X0, X1};
 use crate::format::{self, px, text_width};
-use crate::sort::CompactSort;
+use rehearsal_core::sort::CompactSort;
 
 /// More rows of stages can not be told apart.
 const MOST_ROWS: usize = 40;

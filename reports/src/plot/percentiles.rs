@@ -8,7 +8,7 @@ use crate::chart::axis::{Axis, real};
 use crate::chart::lines::{self, FOOT, Line};
 use crate::chart::{FONT, Hue, X0, X1, frame};
 use crate::format::{self, px, text_width};
-use crate::sort::CompactSort;
+use rehearsal_core::sort::CompactSort;
 
 const TOP: u32 = 24;
 const HEIGHT: u32 = 250;

@@ -9,7 +9,7 @@ use crate::chart::axis::{Axis, real};
 use crate::chart::frame::{TimeFrame, TimePlot, ceil};
 use crate::chart::{SMALL, X0, X1};
 use crate::format::{self, fit, px, text_width};
-use crate::sort::CompactSort;
+use rehearsal_core::sort::CompactSort;
 
 /// No more pieces than this are drawn: those that stand close together become one grey block.
 const MOST_PIECES: usize = 1200;

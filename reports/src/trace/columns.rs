@@ -7,7 +7,7 @@ use rehearsal_sim::record::{Record, Row, RowKind};
 use rehearsal_sim::time::SimTime;
 
 use super::{Selection, contents, message, name, one_line};
-use crate::sort::CompactSort;
+use rehearsal_core::sort::CompactSort;
 
 /// The width of a line.
 const WIDTH: usize = 120;

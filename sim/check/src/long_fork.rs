@@ -9,6 +9,7 @@ use super::problem::{Problems, about};
 use super::transactions::{Micro, Transaction, Transactions};
 use rehearsal_core::history::{Call, History};
 use rehearsal_core::service::Outcome;
+use rehearsal_core::sort::CompactSort;
 use rehearsal_core::time::SimTime;
 
 type TxnCall = Call<Transaction, Transaction>;
@@ -45,7 +46,7 @@ pub fn long_fork(history: &Transactions) -> Problems {
     }
     for reads in groups.values_mut() {
         // Where all are beginnings of one order, each has seen all that those with fewer did.
-        reads.sort_by_key(|(seen, call)| (seen.len(), call.id));
+        reads.compact_sort_by_key(|(seen, call)| (seen.len(), call.id));
         for pair in reads.windows(2) {
             let [(less, one), (more, other)] = pair else { continue };
             let only = |of: &[u64], not: &[u64]| of.iter().find(|key| !not.contains(key)).copied();

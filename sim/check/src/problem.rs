@@ -3,6 +3,7 @@
 use super::{Bar, Explanation, Verdict};
 use rehearsal_core::history::Call;
 use rehearsal_core::service::Outcome;
+use rehearsal_core::sort::CompactSort;
 
 /// One kind of problem, with an example.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -67,7 +68,7 @@ pub(super) fn about<O, R>(
 ) -> Explanation {
     let blamed = calls.last().map(|call| call.id);
     let mut in_order = calls.to_vec();
-    in_order.sort_by_key(|call| call.id);
+    in_order.compact_sort_by_key(|call| call.id);
     in_order.dedup_by_key(|call| call.id);
     let end = |call: &Call<O, R>| call.ended.unwrap_or(call.called);
     let bar = |call: &&Call<O, R>| Bar {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use rehearsal_core::sort::CompactSort;
 use serde::Serialize;
 
 use super::final_set::{added, is_growing};
@@ -202,7 +203,7 @@ fn sort_out<'h, M: Sequential>(
         let first = elements.entry(element).or_insert(new);
         first.known = first.known.into_iter().chain(known).min();
     }
-    reads.sort_by_key(|(_, call)| (call.called, call.id));
+    reads.compact_sort_by_key(|(_, call)| (call.called, call.id));
     (elements, reads)
 }
 

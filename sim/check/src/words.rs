@@ -3,6 +3,7 @@
 use super::{Act, Bar, Explanation};
 use rehearsal_core::history::{Call, History};
 use rehearsal_core::service::{Outcome, Sequential};
+use rehearsal_core::sort::CompactSort;
 
 /// As many operations are drawn at most.
 const BARS: usize = 12;
@@ -36,7 +37,7 @@ pub(super) fn blame<O: std::fmt::Debug, R: std::fmt::Debug>(
 ) -> Explanation {
     let blamed = calls.first().map(|call| call.id);
     let mut shown: Vec<&&Call<O, R>> = calls.iter().take(BARS).collect();
-    shown.sort_by_key(|call| (call.called, call.id));
+    shown.compact_sort_by_key(|call| (call.called, call.id));
     shown.dedup_by_key(|call| call.id);
     let bars = shown.iter().map(|call| Bar {
         client: call.client,

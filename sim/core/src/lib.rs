@@ -6,4 +6,6 @@ pub mod digest;
 pub mod history;
 pub mod model;
 pub mod service;
+#[doc(hidden)]
+pub mod sort;
 pub mod time;

@@ -40,6 +40,8 @@ pub(super) trait Engine<'a> {
 
     fn schedule(&mut self, at: SimTime, due: Due) -> Handle;
     fn cancel(&mut self, handle: Handle);
+    /// Runs to the end of the plan, or to the first violation.
+    fn run(&mut self, watch: &Watch);
     /// Lets the next event happen, which is noted before; `false` when there is none.
     fn advance_seen(
         &mut self,

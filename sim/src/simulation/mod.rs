@@ -28,6 +28,7 @@ mod queue;
 mod quirks;
 mod run;
 pub(crate) mod script;
+mod setup;
 mod shelf;
 mod station;
 mod steps;

@@ -174,7 +174,10 @@ impl<P: Protocol> Processor<P> {
         if let Some(Service { takes, left, .. }) = &begun {
             self.worked += u128::from(takes.0 - left.0);
         }
-        let jobs = begun.map(|service| service.job).into_iter().chain(self.waiting.drain(..));
+        let jobs = begun
+            .map(|service| service.job)
+            .into_iter()
+            .chain(std::iter::from_fn(|| self.waiting.pop_front()));
         let lost: Vec<Job<P>> = jobs.collect();
         self.rung = 0;
         lost.iter().for_each(|job| self.station.leave(now, job.came));

@@ -12,7 +12,7 @@ use super::event::Due;
 use super::ledger::{Ledger, bucket, latency};
 use super::queue::EventQueue;
 use super::station::Station;
-use super::{Event, Flight, Occasion, Simulation, World};
+use super::{Event, Flight, Occasion, Simulation};
 use crate::metrics::Histogram;
 use crate::plan::{Plan, Watch};
 use crate::protocol::{NodeId, Protocol};
@@ -31,26 +31,24 @@ pub(super) const TELL_EVERY: u64 = 1 << 14;
 /// Runs a plan with a seed.
 #[inline(never)]
 pub(crate) fn run<P: Protocol>(plan: &Plan, seed: u64, watch: &Watch) -> Record {
-    let mut simulation = Simulation::<P>::new(plan, seed, watch.trace_rows);
-    simulation.world.progress = watch.progress;
-    if watch.keeps_history {
-        simulation.book.keep_history();
-    }
-    if !watch.invariants {
-        simulation.watchers.clear();
-    }
-    if watch.is_drawn && plan.nodes.len() <= MOST_DRAWN {
-        simulation.world.by_node.keep_series(bucket(simulation.world.end));
+    run_engine(Box::new(Simulation::<P>::new(plan, seed, watch.trace_rows)), seed, watch)
+}
+
+fn run_engine<'a>(mut engine: Box<dyn Engine<'a> + 'a>, seed: u64, watch: &Watch) -> Record {
+    let nodes = engine.plan().nodes.len();
+    let world = engine.world_mut();
+    world.progress = watch.progress;
+    if watch.is_drawn && nodes <= MOST_DRAWN {
+        world.by_node.keep_series(bucket(world.end));
     }
     if watch.is_drawn {
-        simulation.world.courses = Some(Courses::new(bucket(simulation.world.end)));
+        world.courses = Some(Courses::new(bucket(world.end)));
     }
-    // The state behind the unwinding is thrown away but for plain books, which are kept in order
-    // before the protocol's code is called.
-    if let Err(panic) = catch_unwind(AssertUnwindSafe(|| simulation.go())) {
-        simulation.engine().panicked(panic);
+    // After a panic only the counters are read, and they are updated before protocol code is called.
+    if let Err(panic) = catch_unwind(AssertUnwindSafe(|| engine.run(watch))) {
+        engine.panicked(panic);
     }
-    finish(Box::new(simulation), seed, watch)
+    finish(engine, seed, watch)
 }
 
 impl<P: Protocol> Simulation<'_, P> {
@@ -58,30 +56,28 @@ impl<P: Protocol> Simulation<'_, P> {
     pub(super) fn go(&mut self) {
         let last = self.engine().begin();
         let mut at_this_instant = 0;
-        while self.advance(last, &mut at_this_instant, |_, _| ()) {}
+        while let Some(place) = self.next_event(last, &mut at_this_instant) {
+            self.happen(place);
+            self.check_storm();
+        }
         self.engine().arrive_at_the_end();
     }
 
-    /// Lets the next event happen, which `look` sees before; `false` when there is none. It counts
-    /// how many there were `at_this_instant` before.
+    /// Advances the clock to the next event and returns its place in the queue, or `None` if the run
+    /// is over. `at_this_instant` counts the events since the clock last moved.
     #[inline(always)]
-    pub(super) fn advance(
-        &mut self,
-        last: SimTime,
-        at_this_instant: &mut u64,
-        look: impl FnOnce(&World, &Event<P>),
-    ) -> bool {
+    pub(super) fn next_event(&mut self, last: SimTime, at_this_instant: &mut u64) -> Option<u32> {
         if self.world.stopped {
-            return false;
+            return None;
         }
-        let Some((at, place)) = self.queue.next(last) else { return false };
+        let (at, place) = self.queue.next(last)?;
         if at == self.world.now {
             *at_this_instant += 1;
             if *at_this_instant > LIVELOCK {
                 // It stays in its place: the books count a message there as under way.
                 let node = self.queue.event(place).node();
                 self.engine().livelocked(node);
-                return false;
+                return None;
             }
         } else {
             *at_this_instant = 0;
@@ -91,12 +87,14 @@ impl<P: Protocol> Simulation<'_, P> {
         if self.world.events == self.world.tell_at {
             self.world.tell();
         }
-        look(&self.world, self.queue.event(place));
-        self.happen(place);
+        Some(place)
+    }
+
+    #[inline(always)]
+    pub(super) fn check_storm(&mut self) {
         if self.world.messages.in_flight > self.world.storm {
             self.engine().stormed();
         }
-        true
     }
 
     /// What stands in a place of the queue happens.
@@ -105,21 +103,21 @@ impl<P: Protocol> Simulation<'_, P> {
         match *self.queue.event(place) {
             Event::Ring(id, timer) => {
                 self.queue.vacate(place);
-                self.ring(id, timer);
+                self.fire::<true>(id, timer);
             }
             Event::Arrive(Flight { at, sent, ref mut body }) => {
                 let body = body.take().expect("a message arrives once");
                 self.queue.vacate(place);
-                self.arrive(at, sent, body);
+                self.arrive::<true>(at, sent, body);
             }
             _ => self.happen_rarely(place),
         }
     }
 
     #[inline(never)]
-    fn happen_rarely(&mut self, place: u32) {
+    pub(super) fn happen_rarely(&mut self, place: u32) {
         match self.queue.vacate(place).expect("the place holds an event") {
-            Event::Ring(id, timer) => self.ring(id, timer),
+            Event::Ring(id, timer) => self.fire_cold(id, timer),
             Event::Arrive(flight) => self.land(flight),
             Event::ArriveSelf(message) => self.arrive_self(message),
             Event::Due(Due::Synced(id)) => self.synced(id),

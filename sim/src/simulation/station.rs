@@ -41,11 +41,15 @@ impl Station {
     ///
     /// Panics when the two sides differ: then the simulator itself is wrong.
     pub(crate) fn close(
-        mut self,
+        self,
         what: &str,
         now: SimTime,
-        still_inside: impl Iterator<Item = SimTime>,
+        mut still_inside: impl Iterator<Item = SimTime>,
     ) {
+        self.verify(what, now, &mut still_inside);
+    }
+
+    fn verify(mut self, what: &str, now: SimTime, still_inside: &mut dyn Iterator<Item = SimTime>) {
         let mut count = 0;
         for entered in still_inside {
             self.sojourn += u128::from(now.since(entered).0);

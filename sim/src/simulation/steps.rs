@@ -6,75 +6,19 @@ use super::network::{Address, Drawn, Fate};
 use super::parcels::CUT;
 use super::queue::{EventQueue, Handle};
 use super::timers::Armed;
-use super::versions::Versions;
 use super::world::Tag;
-use super::{Compiled, Event, Flight, Node, Occasion, SelfMessage, Simulation, bit};
-use super::{Traced, Watcher};
+use super::{Event, Flight, Occasion, SelfMessage, Simulation, Watcher, bit};
 use crate::effects::{Effect, Effects, Recorded};
-use crate::invariant::{Cluster, Note};
-use crate::plan::{Expect, Plan};
-use crate::protocol::{Boot, Input, Kinds, Message, NodeId, Protocol, Role, Standing};
-use crate::random::Seed;
+use crate::invariant::Note;
+use crate::protocol::{Boot, Input, Kinds, Message, NodeId, Protocol, Standing};
 use crate::record::{RowKind, ViolationKind};
-use crate::service::{Operation, Outcome, Service};
-use crate::simulation::judge::LINEARIZABLE;
-use crate::simulation::workload::{Book, Workload};
-use crate::simulation::world::{Words, World};
+use crate::service::{Operation, Outcome};
 use crate::time::{LocalTime, SimTime, Span, SpanRange};
 
 /// Fewer nodes lie in a near cache anyway.
 const MANY: usize = 64;
 
-impl<'a, P: Protocol> Simulation<'a, P> {
-    /// Sets the stage: nodes exist, nothing has booted.
-    pub(crate) fn new(plan: &'a Plan, seed: u64, trace_rows: usize) -> Simulation<'a, P> {
-        let seed = Seed(seed);
-        let laws = Compiled::of(plan, |role| P::Role::ALL[role].1);
-        let mut world = World::new(plan, seed, laws.clone(), words::<P>(), trace_rows);
-        let traced = world.tracer.is_some().then(|| Box::new(Traced::new(plan.nodes.len())));
-        let roles: Vec<P::Role> = plan.nodes.iter().map(|node| P::Role::ALL[node.role].0).collect();
-        let node = |(index, owner): (usize, &u32)| {
-            let mut node = Node::new(*owner, seed);
-            node.quirks = laws.machines.quirks(index, *owner, seed);
-            node
-        };
-        let mut nodes: Vec<Node<P>> = laws.owners.iter().enumerate().map(node).collect();
-        let voters = plan.nodes.iter().filter(|node| node.role == 0).count();
-        let cluster = Cluster::new(laws.names.clone(), voters);
-        let watchers =
-            P::INVARIANTS.iter().map(|invariant| Watcher::new(invariant, &cluster)).collect();
-        let clients: Vec<NodeId> = (0u32..)
-            .zip(&roles)
-            .filter(|(_, role)| role.info().takes_calls)
-            .map(|(id, _)| NodeId(id))
-            .collect();
-        world.workload = laws
-            .workload
-            .as_ref()
-            .filter(|_| !clients.is_empty())
-            .map(|laws| Workload::new(laws.clone(), seed, clients));
-        let mut simulation = Simulation {
-            plan,
-            roles,
-            world,
-            versions: Versions::new(plan, &mut nodes),
-            nodes,
-            queue: super::Wheel::default(),
-            book: Book::new(reads_history(plan)),
-            watchers,
-            notes: 0,
-            armed: 0,
-            buffer: Vec::new(),
-            parcels: Vec::new(),
-            parked: Vec::new(),
-            inside: None,
-            exiting: None,
-            traced,
-        };
-        simulation.engine().limit_disks();
-        simulation
-    }
-
+impl<P: Protocol> Simulation<'_, P> {
     /// Starts a node's process, for the first time or again.
     pub(super) fn boot(&mut self, id: NodeId) {
         let node = &mut self.nodes[id.index()];
@@ -111,7 +55,7 @@ impl<'a, P: Protocol> Simulation<'a, P> {
         if self.nodes[id.index()].quirks.is_some() {
             self.take(id, input);
         } else {
-            self.step_here(id, input);
+            self.step_now(id, input);
         }
     }
 
@@ -121,8 +65,8 @@ impl<'a, P: Protocol> Simulation<'a, P> {
         self.step_here(id, input);
     }
 
-    /// The same in the place of the call: where the kind of the input is known there, whatever
-    /// depends on it is decided beforehand.
+    /// The same, inlined, so that it is specialised for the kind of input. Only the main loop does
+    /// this: each use is another copy of the step for every protocol.
     #[inline(always)]
     fn step_here(&mut self, id: NodeId, input: Input<P>) {
         let node = &mut self.nodes[id.index()];
@@ -314,19 +258,25 @@ impl<'a, P: Protocol> Simulation<'a, P> {
     /// The network makes a copy of a message.
     #[cold]
     fn send_twice(&mut self, at: Address, drawn: Drawn, body: P::Message) {
-        self.put_under_way(at, drawn, body.clone());
+        self.send_copy(at, drawn, body.clone());
         let world = &mut self.world;
         world.messages.duplicated += 1;
         world.digest_address(Tag::Duplicate, at, 0);
         world.trace_message(RowKind::Duplicate, at, || "the network makes a copy".to_owned());
         let copied = at.copied();
         let drawn = world.network.drawn(copied);
-        self.put_under_way(copied, drawn, body);
+        self.send_copy(copied, drawn, body);
+    }
+
+    /// Sends one copy of a duplicated message.
+    #[inline(never)]
+    pub(super) fn send_copy(&mut self, at: Address, drawn: Drawn, body: P::Message) {
+        self.put_under_way(at, drawn, body);
     }
 
     /// Decides a copy's fate.
     #[inline(always)]
-    pub(super) fn put_under_way(&mut self, at: Address, drawn: Drawn, body: P::Message) {
+    fn put_under_way(&mut self, at: Address, drawn: Drawn, body: P::Message) {
         let world = &mut self.world;
         let now = world.now;
         let fate = match world.by_hand {
@@ -364,12 +314,12 @@ impl<'a, P: Protocol> Simulation<'a, P> {
     #[inline(never)]
     pub(super) fn land(&mut self, flight: Flight<P::Message>) {
         let Flight { at, sent, body } = flight;
-        self.arrive(at, sent, body.expect("a message arrives once"));
+        self.arrive::<false>(at, sent, body.expect("a message arrives once"));
     }
 
-    /// A copy arrives: at a node that is up, or nowhere.
+    /// A copy arrives: at a node that is up, or nowhere. `HOT` inlines the step.
     #[inline(always)]
-    pub(super) fn arrive(&mut self, at: Address, sent: SimTime, body: P::Message) {
+    pub(super) fn arrive<const HOT: bool>(&mut self, at: Address, sent: SimTime, body: P::Message) {
         let world = &mut self.world;
         world.wire.leave(world.now, sent);
         world.messages.in_flight -= 1;
@@ -386,7 +336,12 @@ impl<'a, P: Protocol> Simulation<'a, P> {
         if self.world.faults.triggers.on_messages {
             self.engine().message_delivered(at);
         }
-        self.step_here(at.to(), Input::Message { from: at.from(), body });
+        let input = Input::Message { from: at.from(), body };
+        if HOT {
+            self.step_here(at.to(), input);
+        } else {
+            self.step_now(at.to(), input);
+        }
     }
 
     pub(super) fn arrive_self(&mut self, message: SelfMessage<P::Message>) {
@@ -451,23 +406,24 @@ impl<'a, P: Protocol> Simulation<'a, P> {
         }
     }
 
-    /// A scheduled timer rings.
-    #[inline(always)]
-    pub(super) fn ring(&mut self, id: NodeId, timer: P::Timer) {
-        self.nodes[id.index()].timers.remove(timer);
-        self.fire(id, timer);
+    /// Fires a timer outside the main loop.
+    #[inline(never)]
+    pub(super) fn fire_cold(&mut self, id: NodeId, timer: P::Timer) {
+        self.fire::<false>(id, timer);
     }
 
+    /// Disarms a timer and delivers it to its node. `HOT` inlines the step.
     #[inline(always)]
-    pub(super) fn fire(&mut self, id: NodeId, timer: P::Timer) {
+    pub(super) fn fire<const HOT: bool>(&mut self, id: NodeId, timer: P::Timer) {
+        self.nodes[id.index()].timers.remove(timer);
         self.world.digest_timer(id, timer.kind());
         if self.traced.is_some() {
             self.trace_timer(id, timer);
         }
-        if self.nodes[id.index()].quirks.is_some() {
-            self.take(id, Input::Timer(timer));
-        } else {
+        if HOT && self.nodes[id.index()].quirks.is_none() {
             self.step_here(id, Input::Timer(timer));
+        } else {
+            self.step(id, Input::Timer(timer));
         }
     }
 
@@ -569,25 +525,4 @@ impl<'a, P: Protocol> Simulation<'a, P> {
             });
         }
     }
-}
-
-fn words<P: Protocol>() -> Words {
-    Words {
-        protocol: P::NAME,
-        messages: P::Message::KINDS,
-        timers: P::Timer::KINDS,
-        operations: <<P::Service as Service>::Operation as Operation>::KINDS,
-        ranks: P::RANKS,
-        metrics: P::METRICS,
-        probes: P::PROBES,
-    }
-}
-
-/// Whether anything in the plan reads the operations' history.
-pub(super) fn reads_history(plan: &Plan) -> bool {
-    plan.expectations.iter().any(|expectation| match &expectation.expect {
-        Expect::Linearizable => true,
-        Expect::Holds(property) | Expect::Violates(property) => property == LINEARIZABLE,
-        _ => false,
-    })
 }

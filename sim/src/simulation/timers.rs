@@ -1,5 +1,9 @@
 //! The timers that a node has set.
 
+use std::cmp::Ordering;
+
+use rehearsal_core::sort::CompactSort;
+
 use super::queue::Handle;
 use super::shelf::Shelf;
 use crate::time::LocalTime;
@@ -67,26 +71,23 @@ impl<T: Copy + Ord> Timers<T> {
 
     /// Every timer that is set, in the order of the names.
     pub(crate) fn names(&self) -> Vec<T> {
-        let mut names = Shelf::default();
-        self.all().for_each(|(timer, _)| _ = names.insert(*timer, ()));
-        names.iter().map(|(timer, ())| *timer).collect()
-    }
-
-    fn all(&self) -> impl Iterator<Item = &(T, Armed)> {
-        let (few, many) = match &self.others {
-            Others::Few(list) => (Some(list.iter()), None),
-            Others::Many(shelf) => (None, Some(shelf.iter())),
-        };
-        self.near.iter().chain(few.into_iter().flatten()).chain(many.into_iter().flatten())
+        self.sorted_by(|a, b| a.0.cmp(&b.0))
     }
 
     /// Every timer that is set, in the order they were set.
     pub(crate) fn in_order(&self) -> Vec<T> {
-        let mut order: Vec<(u64, usize)> =
-            self.all().zip(0..).map(|((_, armed), place)| (armed.nth, place)).collect();
-        order.sort_unstable();
-        let all: Vec<T> = self.all().map(|(timer, _)| *timer).collect();
-        order.into_iter().map(|(_, place)| all[place]).collect()
+        self.sorted_by(|a, b| a.1.nth.cmp(&b.1.nth))
+    }
+
+    #[inline(never)]
+    fn sorted_by(&self, compare: Compare<(T, Armed)>) -> Vec<T> {
+        let mut all = self.near.as_slice().to_vec();
+        match &self.others {
+            Others::Few(list) => all.extend_from_slice(list),
+            Others::Many(shelf) => shelf.iter().for_each(|timer| all.push(*timer)),
+        }
+        all.compact_sort_by(compare);
+        all.iter().map(|(timer, _)| *timer).collect()
     }
 
     /// A timer that is set.
@@ -97,6 +98,8 @@ impl<T: Copy + Ord> Timers<T> {
         }
     }
 }
+
+type Compare<T> = fn(&T, &T) -> Ordering;
 
 impl<T: Copy + Ord> Others<T> {
     #[inline(never)]

@@ -6,7 +6,7 @@ use super::network::{Address, Drawn, Fate};
 use super::processor::Processor;
 use super::queue::{EventQueue, Handle};
 use super::run::LIVELOCK;
-use super::steps::reads_history;
+use super::setup::reads_history;
 use super::timers::Timers;
 use super::workload::Wish;
 use super::world::{Tag, World};
@@ -51,15 +51,28 @@ impl<'a, P: Protocol> Engine<'a> for Simulation<'a, P> {
         self.queue.cancel(handle);
     }
 
+    fn run(&mut self, watch: &Watch) {
+        if watch.keeps_history {
+            self.book.keep_history();
+        }
+        if !watch.invariants {
+            self.watchers.clear();
+        }
+        self.go();
+    }
+
     fn advance_seen(
         &mut self,
         last: SimTime,
         at_this_instant: &mut u64,
         seen: &mut Option<Happening>,
     ) -> bool {
-        self.advance(last, at_this_instant, |world, event| {
-            *seen = Some(Happening { at: world.now, what: event.what(), node: event.node() });
-        })
+        let Some(place) = self.next_event(last, at_this_instant) else { return false };
+        let event = self.queue.event(place);
+        *seen = Some(Happening { at: self.world.now, what: event.what(), node: event.node() });
+        self.happen_rarely(place);
+        self.check_storm();
+        true
     }
 
     fn drain_instant(&mut self) {
@@ -133,10 +146,7 @@ impl<'a, P: Protocol> Engine<'a> for Simulation<'a, P> {
     }
 
     fn fire_nth(&mut self, id: NodeId, nth: usize) {
-        let timers = &mut self.nodes[id.index()].timers;
-        let timer = timers.names()[nth];
-        timers.remove(timer);
-        self.fire(id, timer);
+        self.fire_cold(id, self.nodes[id.index()].timers.names()[nth]);
     }
 
     fn fire_first(&mut self, id: NodeId, kind: usize) -> bool {
@@ -145,10 +155,10 @@ impl<'a, P: Protocol> Engine<'a> for Simulation<'a, P> {
         let due = node.timers.in_order().into_iter().filter(is_due);
         let first = due.min_by_key(|timer| node.timers.get_mut(*timer).map(|armed| armed.rings));
         let Some(timer) = first.filter(|_| node.paused.is_none()) else { return false };
-        let armed = node.timers.remove(timer);
-        self.unschedule(armed.and_then(|armed| armed.scheduled));
+        let scheduled = node.timers.get_mut(timer).and_then(|armed| armed.scheduled);
+        self.unschedule(scheduled);
         self.world.count("timers_fired", 1);
-        self.fire(id, timer);
+        self.fire_cold(id, timer);
         true
     }
 
@@ -224,7 +234,7 @@ impl<'a, P: Protocol> Engine<'a> for Simulation<'a, P> {
         let (at, body) = (flight.at, flight.body().clone());
         self.world.messages.duplicated += 1;
         self.world.trace_message(RowKind::Duplicate, at, || "gets a second copy".to_owned());
-        self.put_under_way(at.copied(), Drawn::default(), body);
+        self.send_copy(at.copied(), Drawn::default(), body);
     }
 
     fn panicked_inside(&mut self) -> Option<(NodeId, Occasion)> {

@@ -1,7 +1,6 @@
 //! What nodes run: the protocol's parameters, and the bugs planted into it. All nodes run the same
 //! unless the plan says otherwise, as in a cluster that is half upgraded.
 
-use super::Node;
 use crate::bug::BugSet;
 use crate::catalog;
 use crate::plan::{Plan, PlannedNode};
@@ -22,23 +21,17 @@ pub(super) struct Versions<'a, P: Protocol> {
 }
 
 impl<'a, P: Protocol> Versions<'a, P> {
-    /// Reads them from the plan. A node with a version of its own is set apart, so that no step of a
-    /// plain node asks.
-    pub(super) fn new(plan: &'a Plan, nodes: &mut [Node<P>]) -> Versions<'a, P> {
+    pub(super) fn new(plan: &'a Plan) -> Versions<'a, P> {
         let version = |node: Option<&'a PlannedNode>| Version {
             config: catalog::open::<P::Config>(
                 node.and_then(|node| node.config.as_ref()).unwrap_or(&plan.config),
             ),
             bugs: BugSet::of(node.and_then(|node| node.bugs.as_ref()).unwrap_or(&plan.bugs)),
         };
-        let differs = |node: &PlannedNode| node.config.is_some() || node.bugs.is_some();
         let mut own = Vec::new();
-        if plan.nodes.iter().any(differs) {
-            own.extend(plan.nodes.iter().map(|node| differs(node).then(|| version(Some(node)))));
-        }
-        for (node, own) in nodes.iter_mut().zip(&own) {
-            if own.is_some() {
-                node.quirks();
+        if plan.nodes.iter().any(has_own) {
+            for node in &plan.nodes {
+                own.push(has_own(node).then(|| version(Some(node))));
             }
         }
         Versions { common: version(None), own }
@@ -55,4 +48,9 @@ impl<'a, P: Protocol> Versions<'a, P> {
         let own = self.own.iter().flatten();
         BugSet::together(own.chain([&self.common]).map(|version| &version.bugs))
     }
+}
+
+/// Whether a node has its own parameters or planted bugs.
+pub(super) fn has_own(node: &PlannedNode) -> bool {
+    node.config.is_some() || node.bugs.is_some()
 }

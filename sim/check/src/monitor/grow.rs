@@ -8,6 +8,7 @@
 use super::Decision;
 use super::deeds::{Deeds, Numbers, Span};
 use crate::act::Act;
+use rehearsal_core::sort::CompactSort;
 
 /// `None` where an element is put twice, removed or asked for alone.
 pub(super) fn decide(deeds: &Deeds) -> Option<Decision> {
@@ -28,7 +29,7 @@ pub(super) fn decide(deeds: &Deeds) -> Option<Decision> {
             return None;
         }
     }
-    reads.sort_by_key(|(elements, _)| elements.len());
+    reads.compact_sort_by_key(|(elements, _)| elements.len());
     let mut layers: Vec<(usize, Span)> = Vec::with_capacity(deeds.list.len());
     let mut layer_of_put = vec![None; puts.len()];
     let mut layer = 0;
@@ -60,7 +61,7 @@ pub(super) fn decide(deeds: &Deeds) -> Option<Decision> {
             layers.push((its_layer.unwrap_or(layer + 1), *span));
         }
     }
-    layers.sort_by_key(|(layer, _)| *layer);
+    layers.compact_sort_by_key(|(layer, _)| *layer);
     let (mut latest, mut latest_before, mut current) = (None, None, 0);
     for (layer, span) in layers {
         if layer > current {

@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 use super::lines::{Lines, Op};
 use crate::cycle::{Edges, cycles};
 use rehearsal_core::service::{Accepts, Sequential};
+use rehearsal_core::sort::CompactSort;
 
 /// With more lines than this nothing is saturated.
 const LINES: usize = 256;
@@ -299,7 +300,7 @@ fn circle<M: Sequential>(lines: &Lines<M>, edges: &[Edge]) -> Vec<(usize, usize)
         graph.entry(from).or_default().push((to, from, why));
     }
     let mut found = cycles(&graph);
-    found.sort_by_key(Vec::len);
+    found.compact_sort_by_key(Vec::len);
     debug_assert!(!found.is_empty() || lines.ops.is_empty(), "what can not be spread is a cycle");
     found.into_iter().next().unwrap_or_default()
 }

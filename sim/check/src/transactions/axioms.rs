@@ -14,6 +14,7 @@ use super::levels::{Anomaly, Axiom, Needs};
 use super::order;
 use super::register::RegisterRead;
 use super::tell::{Finding, Lore, Shows, finding, reason, saw};
+use rehearsal_core::sort::CompactSort;
 
 /// Entries of vector clocks that may be kept at once: 4 bytes each.
 const CLOCKS: usize = 100_000_000;
@@ -62,7 +63,7 @@ pub(super) fn sessions(book: &Book, needs: Needs, has_real_time: bool) -> Vec<Ve
     if needs == Needs::Data {
         return txns.into_iter().map(|txn| vec![txn]).collect();
     }
-    txns.sort_by_key(|&txn| (book.call(txn).client, txn));
+    txns.compact_sort_by_key(|&txn| (book.call(txn).client, txn));
     let mut sessions: Vec<Vec<u32>> = Vec::new();
     let mut before: Option<u32> = None;
     for txn in txns {

@@ -8,6 +8,7 @@ use std::collections::VecDeque;
 use super::book::number;
 use super::graph::{Edge, Graph, Kinds, ON, PROCESS, REAL_TIME, RW, Scope, Sketch, WR, WW};
 use super::levels::{Cycle, Needs};
+use rehearsal_core::sort::CompactSort;
 
 /// From as many edges of each kind a shortest cycle is looked for.
 const TRIES: usize = 64;
@@ -47,7 +48,7 @@ pub(super) fn search(graph: &Graph) -> Vec<Found> {
         hunt.simple(graph, &nodes, (WW | WR | extra, WR), Cycle::G1c);
         hunt.missed(graph, &nodes, extra);
     }
-    hunt.found.sort_by_key(|found| (found.cycle, found.needs));
+    hunt.found.compact_sort_by_key(|found| (found.cycle, found.needs));
     hunt.found
 }
 
@@ -56,7 +57,7 @@ pub(super) fn any(graph: &Graph, kinds: Kinds) -> Option<Vec<Step>> {
     let parts = graph.components(kinds, None, &mut (0..graph.nodes()).map(number));
     let scope = graph.scope(&parts);
     let mut starts = starts(graph, &parts, kinds, TRIES);
-    starts.sort_by_key(|start| start.1.kind);
+    starts.compact_sort_by_key(|start| start.1.kind);
     let path = shortest(graph, &starts, kinds, &scope)?;
     Some(collapse(path, number(graph.txns), 1))
 }
@@ -171,7 +172,7 @@ fn split(graph: &Graph, parts: &[Vec<u32>], scope: &Scope, kinds: Kinds) -> (Gra
 /// Edges of a kind inside components, smallest components first.
 fn starts(graph: &Graph, parts: &[Vec<u32>], kind: Kinds, limit: usize) -> Vec<(u32, Edge)> {
     let mut order: Vec<&Vec<u32>> = parts.iter().collect();
-    order.sort_by_key(|part| part.len());
+    order.compact_sort_by_key(|part| part.len());
     let inside = order.into_iter().flat_map(|part| {
         part.iter().flat_map(move |&node| {
             let edges = graph.edges(node).iter();

@@ -32,6 +32,7 @@ use self::graph::{Graph, Sketch, WR, WW};
 use self::list_append::Lists;
 use self::register::Registers;
 use super::Verdict;
+use rehearsal_core::sort::CompactSort;
 
 /// What is asked of a history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -62,7 +63,7 @@ impl Judgement {
         is_proof: bool,
         demand: Demand,
     ) -> Judgement {
-        findings.sort_by_key(|finding| finding.anomaly);
+        findings.compact_sort_by_key(|finding| finding.anomaly);
         let verdict = match findings.iter().find(|f| demand.level.forbids(f.anomaly)) {
             Some(worst) => Verdict::Fail(worst.explanation.clone()),
             None => gave_up.map_or(Verdict::Pass, Verdict::Inconclusive),

@@ -124,15 +124,24 @@ impl<R: Debug, H> Store for Disk<R, H> {
     }
 
     fn lines(&self) -> Vec<String> {
-        let durable = self.durable().iter().map(|survivor| match survivor {
-            Survivor::Intact(record) => format!("durable: {record:?}"),
-            unreadable => format!("durable: {unreadable:?}"),
-        });
-        let pending = self.pending().map(|write| match write {
-            Write::Append(record) => format!("not yet: {record:?}"),
-            Write::Truncate { keep } => format!("not yet: keeps {keep} records, drops the rest"),
-            Write::Rewrite(records) => format!("not yet: {} records replace all", records.len()),
-        });
-        durable.chain(pending).collect()
+        let mut lines = Vec::new();
+        for survivor in self.durable() {
+            lines.push(match survivor {
+                Survivor::Intact(record) => format!("durable: {record:?}"),
+                unreadable => format!("durable: {unreadable:?}"),
+            });
+        }
+        for write in self.pending() {
+            lines.push(match write {
+                Write::Append(record) => format!("not yet: {record:?}"),
+                Write::Truncate { keep } => {
+                    format!("not yet: keeps {keep} records, drops the rest")
+                }
+                Write::Rewrite(records) => {
+                    format!("not yet: {} records replace all", records.len())
+                }
+            });
+        }
+        lines
     }
 }

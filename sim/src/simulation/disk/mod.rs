@@ -177,7 +177,7 @@ impl<R, H> Drive<R, H> {
 
     fn crash(&mut self, now: SimTime) -> usize {
         let lost = self.pending.len();
-        for (since, _) in self.pending.drain(..) {
+        while let Some((since, _)) = self.pending.pop_front() {
             self.station.leave(now, since);
         }
         self.held.clear();

@@ -191,7 +191,7 @@ impl<R, H> Drive<R, H> {
     #[cold]
     pub(super) fn refuse(&mut self, now: SimTime) -> u64 {
         let lost = self.pending.len() as u64;
-        for (since, _) in self.pending.drain(..) {
+        while let Some((since, _)) = self.pending.pop_front() {
             self.station.leave(now, since);
         }
         let synced = self.synced;

@@ -4,6 +4,7 @@ use crate::plan::Target;
 use crate::protocol::NodeId;
 use crate::random::Stream;
 use crate::simulation::engine::{Actor, Engine};
+use rehearsal_core::sort::CompactSort;
 
 impl<'a> dyn Engine<'a> + '_ {
     /// The nodes a target means at this instant, each once. What is drawn comes from the strike's own
@@ -67,7 +68,7 @@ impl<'a> dyn Engine<'a> + '_ {
 
     fn leader(&self) -> Option<NodeId> {
         let mut leaders = self.live(|node| node.standing().rank == "leader");
-        leaders.sort_by_key(|id| self.node(*id).standing().epoch);
+        leaders.compact_sort_by_key(|id| self.node(*id).standing().epoch);
         leaders.pop()
     }
 }

@@ -8,6 +8,7 @@
 use super::plan::{Classes, Plan};
 use super::states::{States, UNSEEN};
 use rehearsal_core::service::Accepts;
+use rehearsal_core::sort::CompactSort;
 
 /// When the operations waiting for something are called and return, at the latest.
 #[derive(Clone, Copy, Debug, Default)]
@@ -168,7 +169,7 @@ impl Outlook {
 
     /// Not generic, so that it is compiled once.
     fn sort_shunned(&mut self) {
-        self.shunned.sort_by_key(|shunned| shunned.born);
+        self.shunned.compact_sort_by_key(|shunned| shunned.born);
     }
 
     fn sum_up(&mut self) {

@@ -2,6 +2,7 @@
 
 use crate::alike::alike;
 use crate::linearizable::erased::{Call, Model, State, Value};
+use rehearsal_core::sort::CompactSort;
 
 use rehearsal_core::service::{Accepts, Outcome};
 use rehearsal_core::time::SimTime;
@@ -134,7 +135,7 @@ impl Classes {
             (goals[place], goals[place].is_none().then_some(ops[place].call.operation))
         };
         let mut classes = alike(pending, &|a, b| kind(a).cmp(&kind(b)));
-        classes.sort_by_key(|places| places[0]);
+        classes.compact_sort_by_key(|places| places[0]);
         let mut of = vec![None; ops.len()];
         let mut list = Vec::new();
         for (class, places) in classes.into_iter().enumerate() {

@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 
 /// Equivalents of `sort_by` and `sort_by_key` that trade some speed for code size.
-pub(crate) trait CompactSort<T> {
+pub trait CompactSort<T> {
     fn compact_sort_by(&mut self, compare: impl Fn(&T, &T) -> Ordering);
 
     fn compact_sort_by_key<K: Ord>(&mut self, key: impl Fn(&T) -> K) {
