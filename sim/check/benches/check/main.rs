@@ -166,11 +166,15 @@ fn word(engine: Engine) -> &'static str {
 
 /// Porcupine's own histories, each judged key by key.
 fn porcupine(effort: Effort) {
+    let Some(folder) = rehearsal_test_support::path_or_skip("REHEARSAL_PUBLIC_HISTORIES") else {
+        return;
+    };
     say("");
     say("Porcupine's histories                              verdicts       time");
     let mut all = Vec::new();
     for file in (0..103).filter(|file| *file != 95) {
-        let history = recorded::etcd(&recorded::read(&format!("jepsen/etcd_{file:03}.log")));
+        let history =
+            recorded::etcd(&recorded::read(&folder, &format!("jepsen/etcd_{file:03}.log")));
         let calls: Vec<_> = history.calls.iter().collect();
         let verdict = decided::<Register>(&calls, Budget::default()).0;
         assert_eq!(verdict, Some(recorded::GOOD.contains(&file)), "etcd_{file:03}");
@@ -201,7 +205,7 @@ fn porcupine(effort: Effort) {
         ("c50-ok", true),
         ("c50-bad", false),
     ] {
-        let log = recorded::texts(&recorded::read(&format!("kv/{name}.txt")));
+        let log = recorded::texts(&recorded::read(&folder, &format!("kv/{name}.txt")));
         let mut keys: BTreeMap<u64, Vec<&Call<Op, Reply>>> = BTreeMap::new();
         for call in &log.calls {
             keys.entry(call.operation.0).or_default().push(call);

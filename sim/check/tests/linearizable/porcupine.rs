@@ -8,10 +8,14 @@ use crate::model::{Full, Op, Seq};
 use crate::recorded::{GOOD, etcd, read, texts};
 
 #[test]
+#[ignore = "full tier"]
 fn the_etcd_histories_have_the_published_verdicts() {
+    let Some(folder) = rehearsal_test_support::path_or_skip("REHEARSAL_PUBLIC_HISTORIES") else {
+        return;
+    };
     let mut sizes = Vec::new();
     for file in (0..103).filter(|file| *file != 95) {
-        let history = etcd(&read(&format!("jepsen/etcd_{file:03}.log")));
+        let history = etcd(&read(&folder, &format!("jepsen/etcd_{file:03}.log")));
         assert!(history.calls.len() > 60, "etcd_{file:03} has {} calls", history.calls.len());
         let calls: Vec<_> = history.calls.iter().collect();
         let is_good = GOOD.contains(&file);
@@ -36,10 +40,14 @@ fn the_etcd_histories_have_the_published_verdicts() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_key_value_histories_have_the_published_verdicts() {
+    let Some(folder) = rehearsal_test_support::path_or_skip("REHEARSAL_PUBLIC_HISTORIES") else {
+        return;
+    };
     for clients in ["c01", "c10", "c50"] {
         for (kind, is_good) in [("ok", true), ("bad", false)] {
-            let log = texts(&read(&format!("kv/{clients}-{kind}.txt")));
+            let log = texts(&read(&folder, &format!("kv/{clients}-{kind}.txt")));
             let seq = linearizable_by::<Seq>(&log, Op::object, Budget::default());
             assert_eq!(seq == Verdict::Pass, is_good, "{clients}-{kind}: {seq:?}");
             let full = linearizable_by::<Full>(&log, Op::object, Budget::default());

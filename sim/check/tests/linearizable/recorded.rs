@@ -1,4 +1,5 @@
-//! Porcupine's own histories, read as its tests read them; for tests and benchmarks.
+//! Reads the `test_data` of [Porcupine](https://github.com/anishathalye/porcupine) (MIT licence,
+//! copyright Anish Athalye) from `$REHEARSAL_PUBLIC_HISTORIES/porcupine`.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -14,9 +15,8 @@ use crate::model::{Do, Log, Op, Reply};
 pub(crate) const GOOD: [u32; 23] =
     [2, 5, 7, 18, 25, 31, 38, 45, 48, 49, 51, 53, 56, 67, 75, 76, 80, 87, 92, 98, 100, 101, 102];
 
-pub(crate) fn read(name: &str) -> String {
-    let folder = "../../tests/golden/histories/porcupine";
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(folder).join(name);
+pub(crate) fn read(folder: &Path, name: &str) -> String {
+    let path = folder.join("porcupine").join(name);
     std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
