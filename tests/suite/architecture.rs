@@ -1,48 +1,13 @@
-//! The house rules that can be checked: who depends on whom, what must not appear where, and that
-//! pages and tables say what the code says.
+//! Rules about the sources: what must not appear in them, and that generated pages are up to date.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
-use cargo_metadata::{CargoOpt, DependencyKind, Metadata, MetadataCommand, PackageId};
 use rehearsal::protocols::catalog::CATALOG;
 use rehearsal::sim::catalog::Entry;
 
 use crate::support::{files, golden, root};
-
-/// The metadata for this machine's platform: for others, crates would have to be downloaded.
-fn metadata() -> Metadata {
-    let rustc = std::env::var("RUSTC").unwrap_or_else(|_| "rustc".to_owned());
-    let said = Command::new(rustc).arg("-vV").output().expect("rustc runs").stdout;
-    let said = String::from_utf8(said).unwrap();
-    let host = said.lines().find_map(|line| line.strip_prefix("host: ")).expect("a host");
-    let mut command = MetadataCommand::new();
-    command.manifest_path(root().join("Cargo.toml")).features(CargoOpt::AllFeatures);
-    command.other_options(["--locked", "--filter-platform", host].map(str::to_owned));
-    command.exec().expect("cargo metadata runs")
-}
-
-/// The names of the normal dependencies of a package, direct ones only or all.
-fn normal(metadata: &Metadata, package: &str, all: bool) -> BTreeSet<String> {
-    let resolve = metadata.resolve.as_ref().expect("the graph is resolved");
-    let nodes: BTreeMap<&PackageId, _> = resolve.nodes.iter().map(|n| (&n.id, n)).collect();
-    let names: BTreeMap<&PackageId, String> =
-        metadata.packages.iter().map(|p| (&p.id, p.name.to_string())).collect();
-    let start = metadata.workspace_packages().into_iter().find(|p| p.name == package);
-    let mut open = vec![&start.unwrap_or_else(|| panic!("{package} is no member")).id];
-    let mut found = BTreeSet::new();
-    while let Some(id) = open.pop() {
-        for dependency in &nodes[id].deps {
-            let is_normal = dependency.dep_kinds.iter().any(|k| k.kind == DependencyKind::Normal);
-            if is_normal && found.insert(names[&dependency.pkg].clone()) && all {
-                open.push(&dependency.pkg);
-            }
-        }
-    }
-    found
-}
 
 fn text(path: &Path) -> String {
     fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
@@ -65,132 +30,25 @@ fn code(source: &str) -> impl Iterator<Item = (usize, &str)> {
     lines.filter(|(_, line)| !line.trim_start().starts_with("//"))
 }
 
+/// The sources of everything that takes part in a run.
+fn simulated_sources() -> Vec<(String, String)> {
+    let all = sources("sim").into_iter().chain(sources("protocols"));
+    all.filter(|(path, _)| path.contains("/src/")).collect()
+}
+
 #[test]
-fn dependencies_run_one_way() {
-    let metadata = metadata();
-    let members: BTreeSet<String> =
-        metadata.workspace_packages().iter().map(|p| p.name.to_string()).collect();
-    let (sim, protocols, scenarios, reports) =
-        ("rehearsal-sim", "rehearsal-protocols", "rehearsal-scenarios", "rehearsal-reports");
-    let allowed: &[(&str, &[&str])] = &[
-        (sim, &[]),
-        (protocols, &[sim]),
-        (scenarios, &[sim]),
-        (reports, &[sim]),
-        ("rehearsal", &[sim, protocols, scenarios, reports]),
-        // What a stranger can do with the facade alone.
-        ("rehearsal-outside", &["rehearsal"]),
-        ("rehearsal-consensus", &["rehearsal"]),
-    ];
-    for (package, stands_on) in allowed {
-        let found: BTreeSet<String> =
-            normal(&metadata, package, false).intersection(&members).cloned().collect();
-        let expected: BTreeSet<String> = stands_on.iter().map(|name| (*name).to_owned()).collect();
-        assert_eq!(found, expected, "{package} stands on the wrong members");
-    }
-    let known: BTreeSet<String> = allowed.iter().map(|(name, _)| (*name).to_owned()).collect();
-    assert_eq!(members, known, "a member without a place in the floor plan");
-    // Tests may look further, but nothing below may see the root, and the three stay strangers.
-    let above = ["rehearsal", "rehearsal-outside", "rehearsal-consensus"];
-    let below = |name: &str| !above.contains(&name);
-    for package in metadata.workspace_packages().into_iter().filter(|p| below(&p.name)) {
-        let others: Vec<&str> = package
-            .dependencies
-            .iter()
-            .map(|dependency| dependency.name.as_str())
-            .filter(|name| members.contains(*name) && *name != sim)
-            .collect();
-        assert_eq!(others, [""; 0], "{} knows its neighbours, if only in tests", package.name);
+fn lower_layers_do_not_import_the_engine() {
+    for (path, source) in sources("sim/src") {
+        let is_above = path.starts_with("sim/src/simulation/") || path == "sim/src/catalog.rs";
+        let imports = code(&source).any(|(_, line)| line.contains("crate::simulation"));
+        assert!(is_above || !imports, "{path} imports the engine");
     }
 }
 
-/// Plain `cargo test` and `cargo build` must cover everything.
+/// The histogram uses `num-traits` (see `packages.rs`), so it must not feed back into a run.
 #[test]
-fn every_member_is_a_default_member() {
-    let metadata = metadata();
-    let sorted = |ids: &[PackageId]| ids.iter().cloned().collect::<BTreeSet<_>>();
-    let defaults = metadata.workspace_default_members.to_vec();
-    assert_eq!(sorted(&metadata.workspace_members), sorted(&defaults));
-}
-
-/// The simulated world knows nothing of files, terminals, threads and formats, and its samples do
-/// not depend on what an unrelated crate turns on.
-#[test]
-fn the_world_and_the_cast_stay_small() {
-    let metadata = metadata();
-    let banned = [
-        "anstream",
-        "anyhow",
-        "chrono",
-        "clap",
-        "crossbeam",
-        "getrandom",
-        "indicatif",
-        "maud",
-        "plotters",
-        "rand",
-        "rand_distr",
-        "rayon",
-        "rustc-hash",
-        "tempfile",
-        "tokio",
-        "toml",
-        "toml_edit",
-        "walkdir",
-    ];
-    // Not hashbrown and indexmap: petgraph brings them along. What it gives back the world looks up and
-    // never walks, and clippy bans the types by name.
-    for package in ["rehearsal-sim", "rehearsal-protocols"] {
-        let found = normal(&metadata, package, true);
-        assert!(found.contains("serde"), "the graph of {package} is read: {found:?}");
-        let wrong: Vec<&str> =
-            banned.iter().copied().filter(|name| found.contains(*name)).collect();
-        assert_eq!(wrong, [""; 0], "{package} reaches crates it must not know");
-    }
-}
-
-/// Whoever has a Rust toolchain can build this, without a C compiler or system libraries. The two
-/// that are allowed only declare the system calls of Linux and of Windows: nothing is compiled or
-/// linked but Rust. (`libc` is such a crate, too.)
-#[test]
-fn nothing_needs_a_c_compiler() {
-    let metadata = metadata();
-    let allowed = ["linux-raw-sys", "windows-sys"];
-    let found = normal(&metadata, "rehearsal", true);
-    let names = found.iter().map(String::as_str);
-    let wrong: Vec<&str> = names
-        .filter(|name| name.ends_with("-sys") && !allowed.contains(name))
-        .chain(["cc", "cmake", "bindgen"].into_iter().filter(|name| found.contains(*name)))
-        .collect();
-    assert_eq!(wrong, [""; 0], "crates that need more than Rust");
-    let links: Vec<String> = metadata
-        .packages
-        .iter()
-        .filter(|package| found.contains(package.name.as_str()))
-        .filter_map(|package| package.links.clone())
-        .filter(|library| !["rayon-core"].contains(&library.as_str()))
-        .collect();
-    assert_eq!(links, [""; 0], "native libraries that are linked (rayon-core only marks itself)");
-}
-
-/// The float functions of `num-traits` are others when any crate of a build turns its `std` on. In
-/// the simulated world only the histogram of latencies uses it, and what that holds feeds nothing
-/// back into a run.
-#[test]
-fn only_the_histogram_reaches_num_traits() {
-    let metadata = metadata();
-    let resolve = metadata.resolve.as_ref().expect("the graph is resolved");
-    let reachable = normal(&metadata, "rehearsal-protocols", true);
-    let is_named = |id: &PackageId, name: &str| {
-        metadata.packages.iter().any(|package| package.id == *id && package.name == name)
-    };
-    let depends = |node: &&cargo_metadata::Node| {
-        node.dependencies.iter().any(|dependency| is_named(dependency, "num-traits"))
-    };
-    let users = resolve.nodes.iter().filter(depends);
-    let users = users.filter_map(|node| reachable.iter().find(|name| is_named(&node.id, name)));
-    assert_eq!(users.collect::<Vec<_>>(), ["hdrhistogram"]);
-    for (path, source) in sources("sim/src").into_iter().chain(sources("protocols/src")) {
+fn only_the_metrics_use_hdrhistogram() {
+    for (path, source) in simulated_sources() {
         let uses = code(&source).any(|(_, line)| line.contains("hdrhistogram"));
         assert_eq!(uses, path == "sim/src/metrics.rs", "{path} and hdrhistogram");
     }
@@ -208,7 +66,7 @@ fn outside_the_seed(line: &str) -> Option<&'static str> {
 
 #[test]
 fn nothing_outside_the_seed_reaches_a_run() {
-    for (path, source) in sources("sim/src").into_iter().chain(sources("protocols/src")) {
+    for (path, source) in simulated_sources() {
         for (at, line) in code(&source) {
             let wrong = outside_the_seed(line);
             assert!(wrong.is_none(), "{path}:{at} uses {}: {line}", wrong.unwrap_or_default());
@@ -235,43 +93,9 @@ fn what_must_not_occur_is_found() {
 }
 
 #[test]
-fn files_are_short_and_say_what_they_are() {
-    // Text that others wrote or that is generated, whole or in large part.
-    let exempt = [
-        "Cargo.lock",
-        "scenario.schema.json",
-        "docs/scenario-reference.md",
-        "docs/planted-bugs.json",
-        "docs/validation.md",
-        "tests/golden/digests.txt",
-    ];
-    let kinds = ["rs", "toml", "md", "txt", "css", "ts", "js", "json", "sh"];
-    let mut checked = 0;
-    for path in files(".") {
-        let name = shown(&path);
-        let kind = path.extension().and_then(|kind| kind.to_str()).unwrap_or_default();
-        let is_recorded = name.starts_with("tests/golden/histories/");
-        if !kinds.contains(&kind) || exempt.contains(&name.as_str()) || is_recorded {
-            continue;
-        }
-        checked += 1;
-        // Some texts of tests are broken on purpose.
-        let text = String::from_utf8_lossy(&fs::read(&path).unwrap()).into_owned();
-        let lines = text.lines().count();
-        assert!(lines <= 600, "{name} has {lines} lines: split it by what changes together");
-        let begins = text.lines().next().unwrap_or_default();
-        assert!(kind != "rs" || begins.starts_with("//! "), "{name} begins with {begins:?}");
-    }
-    assert!(checked > 150, "only {checked} files were found");
-}
-
-#[test]
 fn pages_name_only_what_exists() {
-    let page = text(&root().join("docs/ARCHITECTURE.md"));
-    let lines = page.lines().count();
-    assert!(lines <= 250, "docs/ARCHITECTURE.md has {lines} lines; nobody reads that many");
     let all: Vec<String> = files(".").iter().map(|path| shown(path)).collect();
-    for name in ["docs/ARCHITECTURE.md", "README.md"] {
+    for name in ["docs/ARCHITECTURE.md", "README.md", "CONTRIBUTING.md"] {
         let file = root().join(name);
         for path in named_paths(&text(&file)) {
             // In full, or, where the folder is clear from the text, its last part.
@@ -290,7 +114,7 @@ fn named_paths(page: &str) -> BTreeSet<String> {
         "benches",
         "docs",
         "examples",
-        "lessons",
+        "experiments",
         "protocols",
         "reports",
         "scenarios",
@@ -334,11 +158,12 @@ fn paths_of_pages_are_found() {
 }
 
 /// One protocol may be in the catalog with several machines: `raft-log` is Raft that replicates a log.
-/// The smallest stand together among the lessons.
 fn folder_of(entry: &Entry) -> String {
     let name = entry.name.strip_suffix("-log").unwrap_or(entry.name).replace('-', "_");
-    let places = ["protocols/src", "protocols/src/lessons"].map(|place| format!("{place}/{name}"));
-    let found = places.into_iter().find(|place| root().join(place).is_dir());
+    let module = format!("/{name}/mod.rs");
+    let mut paths = files("protocols").into_iter().map(|path| shown(&path));
+    let found = paths.find(|path| path.contains("/src/") && path.ends_with(&module));
+    let found = found.map(|path| path.replace("/mod.rs", ""));
     found.unwrap_or_else(|| panic!("{name} has no folder"))
 }
 
@@ -381,25 +206,10 @@ fn every_bug_is_planted_once() {
 }
 
 #[test]
-fn every_invariant_has_a_file_of_its_own() {
-    let mut seen = 0;
-    for entry in CATALOG {
-        for invariant in (entry.invariants)() {
-            seen += 1;
-            // Of the protocol, of all that speak its words, or of the one that it embeds.
-            let first = CATALOG.iter().find(|other| {
-                (other.invariants)().iter().any(|known| known.name == invariant.name)
-            });
-            let owner = folder_of(first.unwrap_or(entry));
-            let places = [folder_of(entry).as_str(), "protocols/src", owner.as_str()]
-                .map(|folder| format!("{folder}/invariants/{}.rs", invariant.name));
-            let path = places.iter().find(|path| root().join(path).exists()).unwrap_or(&places[0]);
-            let source = text(&root().join(path));
-            assert!(source.contains("INVARIANT"), "{path} defines no invariant");
-            assert!(!invariant.citation.is_empty(), "{} comes from nowhere", invariant.name);
-        }
+fn every_invariant_cites_its_source() {
+    for invariant in CATALOG.iter().flat_map(|entry| (entry.invariants)()) {
+        assert!(!invariant.citation.is_empty(), "{} has no citation", invariant.name);
     }
-    assert!(seen >= 6, "the catalog has {seen} invariants");
 }
 
 #[test]

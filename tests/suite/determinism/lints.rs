@@ -56,9 +56,8 @@ fn usage(path: &str) -> String {
     }
 }
 
-/// What `cargo clippy` says of a crate that uses everything, under these settings. `None` when there
-/// is no clippy here.
-fn told(settings: &str, uses: &BTreeSet<String>) -> Option<BTreeSet<String>> {
+/// What `cargo clippy` says of a crate that uses everything, under these settings.
+fn reported(settings: &str, uses: &BTreeSet<String>) -> BTreeSet<String> {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let at = |name: &str| folder.path().join(name);
     let manifest = "[package]\nname = \"leaky\"\nversion = \"0.0.0\"\nedition = \"2024\"\n[workspace]\n\
@@ -73,11 +72,6 @@ fn told(settings: &str, uses: &BTreeSet<String>) -> Option<BTreeSet<String>> {
     fs::write(at("lib.rs"), code + "}\n").expect("the folder is writable");
     let output = clippy(folder.path());
     let said = String::from_utf8_lossy(&output.stderr);
-    if said.contains("no such command") || said.contains("is not installed") {
-        assert!(std::env::var_os("CI").is_none(), "clippy belongs to what CI checks:\n{said}");
-        println!("skipped: cargo clippy is not installed");
-        return None;
-    }
     assert!(output.status.success(), "clippy does not read the file:\n{said}");
     let messages = String::from_utf8(output.stdout).expect("JSON is text");
     let texts = messages.lines().filter_map(|line| {
@@ -88,7 +82,7 @@ fn told(settings: &str, uses: &BTreeSet<String>) -> Option<BTreeSet<String>> {
         let rest = text.strip_prefix("use of a disallowed ")?;
         rest.split('`').nth(1).map(str::to_owned)
     };
-    Some(texts.filter_map(named).collect())
+    texts.filter_map(named).collect()
 }
 
 fn clippy(folder: &Path) -> std::process::Output {
@@ -102,18 +96,19 @@ fn clippy(folder: &Path) -> std::process::Output {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn clippy_sees_everything_that_is_banned() {
     let file = root().join("sim/clippy.toml");
     let settings = fs::read_to_string(file).expect("the simulated world has its bans");
     let bans = bans(&settings);
     assert!(bans.len() >= 90, "{} bans are read", bans.len());
-    let Some(found) = told(&settings, &bans) else { return };
+    let found = reported(&settings, &bans);
     let unseen: Vec<&String> = bans.difference(&found).collect();
     assert_eq!(unseen, [""; 0], "banned, used, and not seen");
     // The guard is the file: a copy without its bans lets everything through.
     let limit = |line: &&str| line.starts_with("too-many-lines-threshold");
     let without: String = settings.lines().filter(limit).collect();
-    assert_eq!(told(&without, &bans), Some(BTreeSet::new()), "seen without any ban");
+    assert_eq!(reported(&without, &bans), BTreeSet::new(), "seen without any ban");
 }
 
 /// What leaks in `examples/leaks/leaky.rs` is banned where it must not be; the rest is told in
@@ -140,7 +135,7 @@ fn what_the_planted_leaks_use_is_banned() {
 }
 
 #[test]
-fn the_world_and_the_cast_have_the_same_bans() {
+fn the_engine_and_the_protocols_have_the_same_bans() {
     let read = |name: &str| fs::read_to_string(root().join(name)).expect("it is there");
     assert_eq!(read("sim/clippy.toml"), read("protocols/clippy.toml"));
 }

@@ -1,0 +1,119 @@
+//! Rules about the packages: their dependencies and what they ship.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use serde_json::Value;
+
+use crate::support::root;
+
+fn cargo(arguments: &str) -> String {
+    let mut command = Command::new(env!("CARGO"));
+    let output = command.args(arguments.split(' ')).current_dir(root()).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).unwrap()
+}
+
+/// The names of the packages that `cargo tree` lists below its root.
+fn tree(arguments: &str) -> BTreeSet<String> {
+    let tree = cargo(&format!("tree --locked --all-features --prefix none {arguments}"));
+    tree.lines().skip(1).filter_map(|line| line.split(' ').next()).map(str::to_owned).collect()
+}
+
+#[track_caller]
+fn assert_unreachable(arguments: &str, banned: &str) {
+    let found = tree(arguments);
+    assert!(found.contains("serde"), "the dependency tree was not read: {found:?}");
+    for name in banned.split_whitespace() {
+        assert!(!found.contains(name), "`cargo tree {arguments}` lists {name}");
+    }
+}
+
+/// The metadata of the packages that are published.
+fn published() -> Vec<Value> {
+    let metadata: Value = cargo("metadata --no-deps --format-version 1").parse().unwrap();
+    let mut packages = metadata["packages"].as_array().unwrap().clone();
+    packages.retain(|package| package["publish"].is_null());
+    for package in &packages {
+        let defaults = metadata["workspace_default_members"].as_array().unwrap();
+        assert!(defaults.contains(&package["id"]), "the quick tier omits {}", package["name"]);
+    }
+    packages
+}
+
+/// Whether one of our crates may depend on another, even in tests. Names are without `rehearsal-`.
+fn may_depend(from: &str, to: &str) -> bool {
+    match (from, to) {
+        ("rehearsal", _) | (_, "core" | "test-support") | ("sim", "check") => true,
+        ("core" | "check", _) => false,
+        (_, "sim") | ("experiments", "scenarios") => true,
+        _ => from.starts_with("protocols") && to.starts_with("protocols-"),
+    }
+}
+
+#[test]
+fn dependencies_run_one_way() {
+    assert!(!may_depend("experiments", "protocols-basics") && !may_depend("check", "sim"));
+    let name = |of: &Value| of["name"].as_str().unwrap().replace("rehearsal-", "");
+    for package in published() {
+        let dependencies = package["dependencies"].as_array().unwrap();
+        for ours in dependencies.iter().filter(|dependency| dependency["path"].is_string()) {
+            let (from, to) = (name(&package), name(ours));
+            assert!(may_depend(&from, &to), "{from} must not depend on {to}");
+        }
+    }
+}
+
+#[test]
+fn library_users_do_not_compile_the_command_line() {
+    assert_unreachable("-p rehearsal-experiments -e normal", "clap ctrlc indicatif maud plotters");
+}
+
+#[test]
+fn simulated_code_has_no_access_to_files_threads_or_entropy() {
+    let banned = "anstream anyhow chrono clap crossbeam getrandom indicatif maud plotters rand \
+                  rand_distr rayon rustc-hash tempfile tokio toml toml_edit walkdir";
+    assert_unreachable("-p rehearsal-protocols -e normal", banned);
+}
+
+#[test]
+fn nothing_needs_a_c_compiler() {
+    let arguments = "-p rehearsal -e normal,build";
+    assert_unreachable(arguments, "bindgen cc cmake pkg-config vcpkg");
+    // These two only declare system calls.
+    let allowed = ["linux-raw-sys", "windows-sys"];
+    for name in tree(arguments) {
+        assert!(!name.ends_with("-sys") || allowed.contains(&&*name), "{name} binds a C library");
+    }
+}
+
+/// The float functions of `num-traits` change when any crate in the build enables its `std` feature.
+#[test]
+fn only_the_histogram_reaches_num_traits() {
+    let users = tree("-p rehearsal-protocols -e normal --invert num-traits --depth 1");
+    assert_eq!(Vec::from_iter(users), ["hdrhistogram"]);
+}
+
+/// Otherwise a dev-dependency has enabled a feature, and the tests rebuild everything that uses it.
+#[test]
+fn the_tests_reuse_the_build_of_the_program() {
+    let features = |edges| cargo(&format!("tree --locked --prefix none --no-dedupe -f {{p}}:{{f}} -e {edges}"));
+    let (program, tests) = (features("normal,build"), features("normal,build,dev"));
+    let tests: BTreeSet<&str> = tests.lines().collect();
+    let rebuilt: BTreeSet<&str> = program.lines().filter(|line| !tests.contains(line)).collect();
+    assert!(rebuilt.is_empty(), "the tests enable other features of {rebuilt:#?}");
+}
+
+#[test]
+fn every_package_ships_the_licences_and_a_readme() {
+    for package in published() {
+        let folder = Path::new(package["manifest_path"].as_str().unwrap()).parent().unwrap();
+        assert!(folder.join("README.md").is_file(), "{} has no README", package["name"]);
+        for licence in ["LICENSE-APACHE", "LICENSE-MIT"] {
+            let is_same = fs::read(folder.join(licence)).ok() == fs::read(root().join(licence)).ok();
+            assert!(is_same, "{} needs a copy of {licence}", package["name"]);
+        }
+    }
+}
