@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 pub use service::{CounterService, Request};
 
 /// What this crate adds to the protocols that are built in.
-pub const OWN: &[Entry] = &[Entry::of::<Tally>()];
+pub static OWN: &[Entry] = &[Entry::of::<Tally>()];
 
 /// A client in one of its lives: after a crash it begins a cell of its own.
 type Writer = (NodeId, u64);

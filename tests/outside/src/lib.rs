@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 pub use judge::{Access, RegisterService};
 
 /// What this crate adds to the protocols that are built in.
-pub const OWN: &[Entry] = &[Entry::of::<Register>()];
+pub static OWN: &[Entry] = &[Entry::of::<Register>()];
 
 /// A node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

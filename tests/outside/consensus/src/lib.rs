@@ -24,14 +24,8 @@ use rehearsal::prelude::Entry;
 pub use outside::Outside;
 
 /// What this crate adds to the protocols that are built in.
-pub const OWN: &[Entry] = &ENTRIES;
-
-// A static, so that the engine is compiled here, and not again in every program and test.
-static ENTRIES: [Entry; if HAS_RAFT_RS { 2 } else { 1 }] = [
+pub static OWN: &[Entry] = &[
     #[cfg(not(all(target_os = "macos", target_arch = "aarch64")))]
     Entry::of::<Outside<raft_rs::RaftRs>>(),
     Entry::of::<Outside<omni::Omni>>(),
 ];
-
-/// Whether raft-rs is here: `Cargo.toml` says where it is not.
-const HAS_RAFT_RS: bool = cfg!(not(all(target_os = "macos", target_arch = "aarch64")));
