@@ -1,11 +1,7 @@
 //! `gallery`: a folder of pages that stands on its own, and takes nothing away that was there before.
 
 use std::collections::BTreeSet;
-use std::process::Stdio;
-use std::thread::sleep;
-use std::time::Duration;
 
-use crate::interrupts::interrupt;
 use crate::support::{Place, Said};
 
 /// Two demos that take milliseconds. Their titles would be markup where they are not escaped.
@@ -165,8 +161,13 @@ fn mistakes_are_told_before_anything_is_made() {
     assert!(small(&place, &[]).exits(2).err.contains("small.toml is no gallery"));
 }
 
+#[cfg(unix)]
 #[test]
 fn an_interrupt_leaves_an_index_over_what_is_finished() {
+    use std::process::Stdio;
+    use std::thread::sleep;
+    use std::time::Duration;
+
     let place = place();
     let long = place.read("ping.toml").replace("duration = \"2s\"", "duration = \"1000h\"");
     place.write("slow.toml", long);
@@ -181,7 +182,7 @@ fn an_interrupt_leaves_an_index_over_what_is_finished() {
     }
     // What is written is remembered a moment later.
     sleep(Duration::from_millis(300));
-    interrupt(&child);
+    crate::support::interrupt(&child);
     let said = Said::of(&child.wait_with_output().unwrap()).exits(130);
     let told = "interrupted; 2 of 3 pages are finished: pages/index.html\n";
     assert!(said.err.ends_with(told), "{}", said.err);

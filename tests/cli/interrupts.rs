@@ -1,11 +1,11 @@
 //! Ctrl-C: exit code 130, and nothing half-written.
 
 use std::io::{BufRead as _, BufReader};
-use std::process::{Child, Command, Stdio};
+use std::process::Stdio;
 use std::thread::sleep;
 use std::time::Duration;
 
-use crate::support::Place;
+use crate::support::{Place, interrupt};
 
 /// A scenario that says something on stderr when it is loaded, so that it is known to have begun.
 const REMARKED: &str = "\
@@ -19,11 +19,6 @@ rate = \"100/s\"
 at = \"1001h\"
 crash = \"n1\"
 ";
-
-pub(crate) fn interrupt(child: &Child) {
-    let status = Command::new("kill").args(["-INT", &child.id().to_string()]).status().unwrap();
-    assert!(status.success());
-}
 
 #[test]
 fn an_interrupted_command_exits_with_130_and_leaves_nothing() {

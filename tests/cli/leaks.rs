@@ -23,7 +23,7 @@ fn place() -> Place {
 }
 
 fn run(place: &Place, args: &[&str]) -> Said {
-    Said::of(&place.program(example("leaks"), args).output().expect("the example starts"))
+    Said::of(&place.program(&example("leaks"), args).output().expect("the example starts"))
 }
 
 /// What stands behind a label at the beginning of each line that has it.
@@ -143,7 +143,7 @@ fn the_environment_is_seen_by_two_processes_only() {
     let set = ["--set", "leaky.leak=environment", "--set", "leaky.into=delay"];
     let digest = |value: &str| {
         let args = [&["run", "leaks.toml", "--twice", "--json"], &set[..]].concat();
-        let mut command = place.program(example("leaks"), &args);
+        let mut command = place.program(&example("leaks"), &args);
         let said = Said::of(&command.env("LEAK", value).output().expect("the example starts"));
         said.exits(0).json()["digest"].clone()
     };

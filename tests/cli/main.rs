@@ -1,13 +1,14 @@
 //! The command line as its users meet it: the binary is started, and what it prints, writes and
 //! returns is compared with its contract (exit codes, fields, folders).
 
+mod browser;
 mod check;
 mod contract;
 mod exit_codes;
 mod failures;
 mod gallery;
-#[cfg(unix)]
 mod hunt;
+#[cfg(unix)]
 mod interrupts;
 mod leaks;
 mod mistakes;

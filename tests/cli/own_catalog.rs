@@ -4,7 +4,7 @@
 use crate::support::{Place, Said, behind, example, words};
 
 fn run(place: &Place, args: &[&str]) -> Said {
-    Said::of(&place.program(example("panics"), args).output().expect("the example starts"))
+    Said::of(&place.program(&example("panics"), args).output().expect("the example starts"))
 }
 
 fn place() -> Place {

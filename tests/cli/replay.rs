@@ -1,13 +1,13 @@
-//! `replay`, `compare --replay`, and the replay in the page of a run, in a real browser.
+//! `replay` and `compare --replay`.
 
 use std::io::Write as _;
-use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::path::PathBuf;
+use std::process::Stdio;
 
 use crate::support::{Place, Said, behind};
 
 /// A run with lost messages and a crash.
-const CRASH: &str = "\
+pub(crate) const CRASH: &str = "\
 title = \"Ping: <script>alert(1)</script>\"
 protocol = \"ping\"
 duration = \"2s\"
@@ -108,70 +108,15 @@ fn mistakes_are_told_with_their_line() {
     }
 }
 
-fn chromium() -> Option<PathBuf> {
-    let path = std::env::var_os("PATH")?;
-    let names = ["chromium", "chromium-browser", "google-chrome"];
-    std::env::split_paths(&path)
-        .flat_map(|folder| names.map(|name| folder.join(name)))
-        .find(|file| file.is_file())
-}
-
-/// The page after its scripts ran, or nothing where there is no browser.
-fn opened(page: &Path, hash: &str) -> Option<String> {
-    let Some(chromium) = chromium() else {
-        assert!(std::env::var_os("CI").is_none(), "chromium is not installed");
-        println!("skipped: chromium is not installed");
-        return None;
-    };
-    let profile = tempfile::tempdir().unwrap();
-    let out = Command::new(chromium)
-        .args(["--headless", "--no-sandbox", "--disable-gpu", "--no-first-run", "--dump-dom"])
-        .args(["--disable-background-networking", "--disable-component-update", "--disable-sync"])
-        .args(["--window-size=1600,1000", "--virtual-time-budget=20000"])
-        .arg(format!("--user-data-dir={}", profile.path().display()))
-        .arg(format!("file://{}{hash}", page.display()))
-        .stderr(Stdio::null())
-        .output()
-        .unwrap();
-    Some(String::from_utf8(out.stdout).expect("a page is text"))
-}
-
-/// The values of an attribute that are numbers; in the script it stands with others.
-fn numbers(page: &str, attribute: &str) -> Vec<u64> {
-    let begin = format!("{attribute}=\"");
-    let parts = page.split(begin.as_str()).skip(1);
-    parts.filter_map(|part| part.split('"').next()?.parse().ok()).collect()
-}
-
-#[test]
-fn the_page_shows_every_message_and_where_the_lost_ones_died() {
-    let place = Place::new();
-    place.write("crash.toml", CRASH);
-    let said = place.run(&["run", "crash.toml", "--json", "--out", "out"]).exits(0).json();
-    let messages = &said["messages"];
-    let count = |value: &serde_json::Value| value.as_u64().unwrap();
-    let dropped: u64 = messages["dropped"].as_object().unwrap().values().map(count).sum();
-    assert!(dropped > 5, "{messages}");
-    let tree = place.tree("out");
-    let report = tree.iter().find(|path| path.ends_with("/report.html")).expect("a page");
-    let page = place.path(&format!("out/{report}"));
-    // A window over the whole run.
-    let Some(dom) = opened(&page, "#row=5&from=0&to=2000000001") else { return };
-    assert!(dom.contains("data-ready=\"yes\""), "the replay did not start");
-    assert_eq!(numbers(&dom, "data-copies"), [count(&messages["sent"])]);
-    assert_eq!(numbers(&dom, "data-count"), [dropped], "every lost message has a cross");
-    assert!(!dom.contains("<script>alert"), "a title is no markup");
+/// Replays two runs side by side and returns the path of the page.
+pub(crate) fn comparison_page(place: &Place) -> PathBuf {
+    let args = ["compare", "ping.toml", "--set-b", "network.latency=\"9ms\"", "--replay"];
+    place.path(behind("report", &place.run(&args).exits(0).out))
 }
 
 #[test]
 fn two_runs_are_replayed_side_by_side() {
     let place = Place::new();
-    let args = ["compare", "ping.toml", "--set-b", "network.latency=\"9ms\"", "--replay"];
-    let said = place.run(&args).exits(0);
-    let page = place.path(behind("report", &said.out));
-    let text = std::fs::read_to_string(&page).unwrap();
-    assert!(text.contains("Then in A:") && text.contains("Then in B:"), "{said:?}");
-    let Some(dom) = opened(&page, "") else { return };
-    assert!(dom.contains("data-ready=\"yes\""), "the replay did not start");
-    assert_eq!(numbers(&dom, "data-copies").len(), 2);
+    let text = std::fs::read_to_string(comparison_page(&place)).unwrap();
+    assert!(text.contains("Then in A:") && text.contains("Then in B:"));
 }

@@ -1,8 +1,5 @@
 //! `completions` and `man`: what shells and manuals are told of the command line.
 
-use std::path::Path;
-use std::process::{Command, Stdio};
-
 use crate::support::Place;
 
 /// Every subcommand, as the help lists them.
@@ -13,13 +10,6 @@ fn subcommands(place: &Place) -> Vec<String> {
     let words = lines.filter(|line| !line.starts_with("   ")).map(|line| line.trim_start());
     let names = words.map(|line| line.split(' ').next().unwrap().to_owned());
     names.filter(|name| name != "help").collect()
-}
-
-/// Whether a program is installed.
-fn there(program: &str) -> bool {
-    let mut command = Command::new(program);
-    command.arg("--version").stdout(Stdio::null()).stderr(Stdio::null());
-    command.status().is_ok_and(|status| status.success())
 }
 
 #[test]
@@ -39,13 +29,16 @@ fn every_shell_gets_every_subcommand() {
     assert!(said.err.contains("possible values: bash"), "{}", said.err);
 }
 
+#[cfg(unix)]
 #[test]
-fn bash_and_others_read_their_completions() {
+#[ignore = "full tier"]
+fn shells_parse_their_completions() {
     let place = Place::new();
-    for shell in ["bash", "zsh", "fish"].into_iter().filter(|shell| there(shell)) {
-        let script = place.run(&["completions", shell]).exits(0).out;
-        place.write(shell, script);
-        assert!(Command::new(shell).arg("-n").arg(place.path(shell)).status().unwrap().success());
+    for shell in ["bash", "zsh", "fish"] {
+        place.write("script", place.run(&["completions", shell]).exits(0).out);
+        let status = place.program(shell.as_ref(), &["-n", "script"]).status();
+        let status = status.unwrap_or_else(|error| panic!("the full tier needs {shell}: {error}"));
+        assert!(status.success(), "{shell}");
     }
 }
 
@@ -87,18 +80,20 @@ fn the_manual_has_a_page_for_each_subcommand() {
         let text = place.read(&format!("deep/manual/rehearsal-{name}.1"));
         assert!(text.contains(&format!("\n.TH rehearsal-{name} 1 ")), "{text}");
     }
-    if there("man") {
-        renders(&place.path("deep/manual/rehearsal-run.1"));
-    }
     let said = place.run(&["man", "--out", "ping.toml"]).exits(2);
     assert!(said.err.contains("can not write manual pages to ping.toml"), "{}", said.err);
 }
 
-/// Asserts that `man` finds nothing to warn of, and shows the text.
-fn renders(page: &Path) {
-    let mut man = Command::new("man");
-    man.args(["--warnings", "-l"]).arg(page).env("MANPAGER", "cat").env("MANWIDTH", "80");
-    let output = man.output().unwrap();
+/// `--warnings` is specific to man-db.
+#[cfg(target_os = "linux")]
+#[test]
+#[ignore = "full tier"]
+fn man_renders_a_page_without_warnings() {
+    let place = Place::new();
+    place.run(&["man", "--out", "manual"]).exits(0);
+    let mut man = place.program("man".as_ref(), &["--warnings", "-l", "manual/rehearsal-run.1"]);
+    man.env("MANPAGER", "cat").env("MANWIDTH", "80");
+    let output = man.output().expect("the full tier needs man");
     let text = String::from_utf8_lossy(&output.stdout);
     assert!(text.contains("SYNOPSIS") && text.contains("SCENARIO"), "{text}");
     assert_eq!(String::from_utf8_lossy(&output.stderr), "");

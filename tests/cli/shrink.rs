@@ -1,10 +1,5 @@
 //! `shrink`: a failing seed in, the smallest scenario that fails the same out.
 
-use std::io::Read as _;
-use std::process::{Command, Stdio};
-use std::thread::sleep;
-use std::time::Duration;
-
 use serde_json::Value;
 
 use crate::support::{Place, behind, words};
@@ -149,8 +144,14 @@ fn wrong_usage_is_told() {
 
 /// A search of ten seconds and more is interrupted; where that came before the first run was over,
 /// once more and later.
+#[cfg(unix)]
 #[test]
 fn an_interrupt_keeps_the_smallest_so_far() {
+    use std::io::Read as _;
+    use std::process::Stdio;
+    use std::thread::sleep;
+    use std::time::Duration;
+
     let bug = "next-index-never-falls";
     let args = ["shrink", "raft/swarm", "--seed", "0", "--bug", bug, "--out", "x.toml"];
     for wait in [1, 4, 16] {
@@ -159,8 +160,7 @@ fn an_interrupt_keeps_the_smallest_so_far() {
         let mut child =
             command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().expect("it starts");
         sleep(Duration::from_millis(500 * wait));
-        let kill = Command::new("kill").args(["-INT", &child.id().to_string()]).status();
-        assert!(kill.expect("kill starts").success());
+        crate::support::interrupt(&child);
         let mut said = String::new();
         child.stderr.take().expect("piped").read_to_string(&mut said).expect("text");
         assert_eq!(child.wait().expect("it ends").code(), Some(130), "{said}");

@@ -1,10 +1,8 @@
 //! A folder to work in, and the program to start there.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
-use std::sync::Mutex;
 
 use tempfile::TempDir;
 
@@ -172,31 +170,21 @@ pub(crate) fn repository() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// The binary of an example. `cargo test` builds it, `cargo test --test cli` does not: one that is
-/// missing, or older than the program, is built here.
-pub(crate) fn example(name: &'static str) -> &'static Path {
-    static BUILT: Mutex<BTreeMap<&'static str, &'static Path>> = Mutex::new(BTreeMap::new());
-    let mut built = BUILT.lock().expect("every build succeeds");
-    built.entry(name).or_insert_with(|| Box::leak(build_example(name).into_boxed_path()))
+/// The binary of an example. Cargo builds examples only when no test target or name is selected.
+pub(crate) fn example(name: &str) -> PathBuf {
+    let file = format!("examples/{name}{}", std::env::consts::EXE_SUFFIX);
+    let binary = Path::new(env!("CARGO_BIN_EXE_rehearsal")).with_file_name(file);
+    let hint = "run `cargo test --no-run` with the same profile first";
+    assert!(binary.is_file(), "{} is missing: {hint}", binary.display());
+    binary
 }
 
-fn build_example(name: &str) -> PathBuf {
-    let program = Path::new(env!("CARGO_BIN_EXE_rehearsal"));
-    let profile = program.parent().expect("it lies in a folder");
-    let binary = profile.join(format!("examples/{name}{}", std::env::consts::EXE_SUFFIX));
-    let made = |path: &Path| path.metadata().and_then(|found| found.modified()).ok();
-    if made(&binary) < made(program) {
-        let mut cargo = Command::new(env!("CARGO"));
-        cargo.args(["build", "--quiet", "--locked", "--example", name]);
-        if profile.ends_with("release") {
-            cargo.arg("--release");
-        }
-        if let Some(target) = profile.parent().filter(|at| at.join("CACHEDIR.TAG").exists()) {
-            cargo.env("CARGO_TARGET_DIR", target);
-        }
-        assert!(cargo.current_dir(repository()).status().expect("cargo starts").success());
-    }
-    binary
+/// Sends SIGINT, as Ctrl-C does.
+#[cfg(unix)]
+pub(crate) fn interrupt(child: &std::process::Child) {
+    // Minimal systems have `kill` only as a shell builtin.
+    let kill = format!("kill -INT {}", child.id());
+    assert!(Command::new("/bin/sh").args(["-c", &kill]).status().unwrap().success());
 }
 
 /// Splits a command line that we printed the way a shell does, as far as quotes go.

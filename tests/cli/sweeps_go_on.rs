@@ -66,7 +66,8 @@ fn a_killed_sweep_goes_on_and_tells_the_same() {
         let mut child = begin(&place, &resumed(jobs), rows(&place) + 20);
         child.kill().unwrap(); // SIGKILL: no handler runs
         let said = child.wait_with_output().unwrap();
-        assert_eq!(said.status.code(), None, "it was killed before its end");
+        let killed = if cfg!(windows) { Some(1) } else { None };
+        assert_eq!(said.status.code(), killed, "it was killed before its end");
         let said = String::from_utf8(said.stderr).unwrap();
         assert!(known(&said) >= least, "{said}: {least} rows were on disk");
         least = rows(&place);
@@ -197,8 +198,7 @@ fn two_sweeps_do_not_write_one_journal() {
 fn an_interrupted_sweep_keeps_its_seeds_and_says_how_to_go_on() {
     let place = Place::new();
     let child = begin(&place, &SWEEP, 20);
-    let id = child.id().to_string();
-    assert!(std::process::Command::new("kill").args(["-INT", &id]).status().unwrap().success());
+    crate::support::interrupt(&child);
     let output = child.wait_with_output().unwrap();
     assert_eq!(output.status.code(), Some(130));
     assert!(output.stdout.is_empty());

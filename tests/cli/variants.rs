@@ -57,8 +57,8 @@ fn every_point_runs_with_ten_seeds() {
     assert!(report.contains("loss/matrix-") && report.ends_with("/report.html"), "{report}");
     let page = place.read(report);
     assert!(page.contains("Along network.loss") && page.contains("run loss.toml --seeds 1..11"));
-    let latest = place.tree("results").into_iter().find(|name| name.contains("latest -> matrix-"));
-    assert!(latest.is_some());
+    let latest = if cfg!(unix) { "/latest -> matrix-" } else { "/latest" };
+    assert!(place.tree("results").iter().any(|name| name.contains(latest)));
 }
 
 #[test]
