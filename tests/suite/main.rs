@@ -1,13 +1,20 @@
-//! Tests of the repository as a whole: properties over random rehearsals, determinism, the bundled
-//! scenarios, the scripts, and the house rules.
+//! End-to-end tests: bundled scenarios, scripts, histories, determinism and the documentation.
 //!
-//! What is generated or golden is compared here and written anew with `REHEARSAL_REWRITE=1`.
+//! `cargo test --release` runs the quick tier. `cargo test --release -- --ignored` adds the full
+//! tier, which covers the remaining seeds and everything that needs more than Rust.
+//! `REHEARSAL_REWRITE=1` regenerates golden files.
 
 mod architecture;
 mod determinism;
+#[cfg(unix)]
+mod doc_commands;
 mod docs;
 mod gallery;
+mod histories;
 mod hunt;
+mod markdown;
+#[cfg(unix)]
+mod newcomer;
 mod properties;
 mod rehearsals;
 mod scenarios;

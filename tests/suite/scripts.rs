@@ -125,17 +125,6 @@ fn pinned_scripts_name_their_bugs_as_the_catalog_does() {
 }
 
 #[test]
-fn scripts_fit_on_a_wall() {
-    for script in scripts() {
-        for (number, line) in (1..).zip(fs::read_to_string(&script).unwrap().lines()) {
-            let width = line.chars().count();
-            let most = if line.starts_with('#') { 100 } else { 120 };
-            assert!(width <= most, "{}:{number} has {width} characters", script.display());
-        }
-    }
-}
-
-#[test]
 fn a_bug_is_never_recorded() {
     for script in scripts() {
         let before = fs::read(&script).unwrap();

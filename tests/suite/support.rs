@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use rehearsal::protocols::catalog::CATALOG;
 use rehearsal::scenarios::{Loaded, Request, load_all, load_text};
@@ -12,6 +13,13 @@ use rehearsal::sim::record::Record;
 /// The folder of the repository.
 pub(crate) fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
+}
+
+/// The `rehearsal` binary of this build.
+pub(crate) fn program() -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_rehearsal"));
+    command.env("NO_COLOR", "1");
+    command
 }
 
 /// A bundled scenario with settings changed: every point of its matrix, or itself where it has none.
@@ -83,7 +91,7 @@ pub(crate) fn golden(path: &str, expected: &str) {
     assert!(
         found == expected,
         "{path} is not up to date, line {}:\n  there:    {}\n  expected: {}\n\
-         If the change is meant, write the file anew: REHEARSAL_REWRITE=1 cargo test --test suite",
+         If the change is meant, write the file anew: REHEARSAL_REWRITE=1 cargo test --release --test suite",
         line + 1,
         of(&found),
         of(expected),

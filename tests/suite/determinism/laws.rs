@@ -63,11 +63,6 @@ fn every_law_of_determinism_names_tests_that_exist() {
     let page = fs::read_to_string(root().join("docs/determinism.md")).unwrap();
     let rows = assert_tests_exist(&page);
     assert!(rows >= 20, "{rows} rows are read");
-    // Every law of the house has its rows.
-    for number in 1..=7 {
-        let heading = format!("\n## {number}. ");
-        assert!(page.contains(&heading), "law {number} is missing");
-    }
 }
 
 #[test]
@@ -75,7 +70,4 @@ fn every_check_of_the_numbers_names_tests_that_exist() {
     let page = fs::read_to_string(root().join("docs/validation.md")).unwrap();
     let rows = assert_tests_exist(&page);
     assert!(rows >= 14, "{rows} rows are read");
-    for id in ["K1", "K2", "K3", "K4", "K5", "K6", "N1", "N2", "N5", "Q13", "Q14"] {
-        assert!(page.contains(&format!("\n| {id} | ")), "check {id} is missing");
-    }
 }

@@ -1,0 +1,93 @@
+//! Follows the README's tutorial literally: create a crate, copy the example, see its test fail,
+//! apply the fix and see it pass.
+//!
+//! This builds the library again, unoptimised, and needs access to the crate registry.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use crate::markdown::fences;
+use crate::support::root;
+
+/// A folder outside of this workspace, with this repository under its name.
+fn playground() -> tempfile::TempDir {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    std::os::unix::fs::symlink(root(), folder.path().join("rehearsal")).expect("a link");
+    folder
+}
+
+/// Runs a command of the README; gives what it printed.
+fn follow(line: &str, folder: &mut PathBuf) -> String {
+    let (command, remark) = line.split_once(" #").unwrap_or((line, ""));
+    let command = command.trim();
+    if let Some(below) = command.strip_prefix("cd ") {
+        folder.push(below);
+        return String::new();
+    }
+    let expected = remark.trim().strip_prefix("exits with ");
+    let expected = expected.map_or(0, |code| code.parse().expect("an exit code"));
+    let target = Path::new(env!("CARGO_TARGET_TMPDIR")).join("newcomer-target");
+    let mut shell = Command::new("sh");
+    // What cargo told this test about its own build is nothing to the cargo of the newcomer.
+    for (name, _) in std::env::vars_os() {
+        let name = name.to_string_lossy();
+        if name.starts_with("CARGO_PKG") || name.starts_with("CARGO_MANIFEST") {
+            shell.env_remove(&*name);
+        }
+    }
+    let output = shell
+        .args(["-c", command])
+        .current_dir(&*folder)
+        .env("CARGO_TARGET_DIR", &target)
+        .env("CARGO_PROFILE_DEV_DEBUG", "false")
+        .env("CARGO_INCREMENTAL", "0")
+        .env_remove("PROPTEST_CASES")
+        .env_remove("REHEARSAL_CASES_SEED")
+        .env_remove("RUST_BACKTRACE")
+        .output()
+        .expect("a shell");
+    let printed =
+        [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+    let printed = printed.join("\n");
+    assert_eq!(output.status.code(), Some(expected), "{command}\n{printed}");
+    printed
+}
+
+/// Applies a block of lines to take away and to put in their place.
+fn apply(block: &[&str], file: &Path) {
+    let with = |sign: char| -> String {
+        block.iter().filter_map(|line| line.strip_prefix(sign)).collect::<Vec<_>>().join("\n")
+    };
+    let text = std::fs::read_to_string(file).expect("the file to mend");
+    assert_eq!(text.matches(&with('-')).count(), 1, "{} once", with('-'));
+    std::fs::write(file, text.replace(&with('-'), &with('+'))).expect("the file is mended");
+}
+
+#[test]
+#[ignore = "full tier"]
+fn the_readme_tutorial_works() {
+    let readme = std::fs::read_to_string(root().join("README.md")).unwrap();
+    let section = readme.split("\n## ").find(|section| section.starts_with("Your own protocol"));
+    let playground = playground();
+    let mut folder = playground.path().to_owned();
+    let mut printed = Vec::new();
+    for block in fences(section.expect("the README has the tutorial")) {
+        match block.language {
+            "console" => printed.extend(block.lines.iter().map(|line| follow(line, &mut folder))),
+            "diff" => apply(&block.lines, &folder.join("src/lib.rs")),
+            // Sample files, and commands that `doc_commands` runs.
+            "toml" | "text" | "sh" => {}
+            other => panic!("cannot follow a `{other}` block"),
+        }
+    }
+    let has = |text: &str| printed.iter().any(|printed| printed.contains(text));
+    assert!(has("violated: linearizable"), "the test names the property: {printed:#?}");
+    assert!(
+        has("reproduce: cargo run -- run tests/regressions/"),
+        "and how to see it: {printed:#?}"
+    );
+    assert!(has("fault operations"), "shrink prints its table: {printed:#?}");
+    let kept = folder.join("tests/regressions/tally-linearizable.toml");
+    let kept = std::fs::read_to_string(kept).expect("the day is kept");
+    assert!(kept.lines().count() < 60, "a day that fits on a screen:\n{kept}");
+}
