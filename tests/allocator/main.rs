@@ -1,5 +1,7 @@
-//! The golden digests under another allocator than the machine's: no address reaches a run, and
-//! nothing that follows from one.
+//! Checks the golden digests under another allocator, to show that addresses do not affect a run.
+//!
+//! It starts no subprocess and reads no file, so it also runs under an emulator for another target:
+//! `cargo test --release --test allocator -- --ignored`.
 
 use rehearsal::protocols::catalog::CATALOG;
 use rehearsal::scenarios::{Request, library, load};
@@ -9,6 +11,7 @@ use rehearsal::sim::plan::Watch;
 static ALLOCATOR: dlmalloc::GlobalDlmalloc = dlmalloc::GlobalDlmalloc;
 
 #[test]
+#[ignore = "full tier"]
 fn golden_digests_hold_under_another_allocator() {
     let golden = include_str!("../golden/digests.txt");
     let mut checked = 0;

@@ -3,6 +3,7 @@
 //! That their scenarios hold over twenty seeds is told by `scenarios.rs`, which runs the whole library.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use rehearsal::scenarios::gallery::{BUILT_IN, Gallery, Show};
 use rehearsal::scenarios::library;
@@ -35,19 +36,29 @@ fn every_famous_demo_is_there() {
     assert_eq!(found.len(), 40);
 }
 
-/// Runs that are changed, and not to break anything, are in no other test.
-#[test]
-fn every_demo_shows_a_scenario_of_the_library() {
+/// Checks the runs that change a scenario and should still pass. No other test covers them.
+fn check_passing_demos(seeds: &Range<u64>) {
     for demo in gallery().demos {
         for show in &demo.shows {
             let there = library::ALL.iter().any(|scenario| scenario.name == show.scenario);
             assert!(there, "{}: there is no scenario {}", demo.id, show.scenario);
             let is_changed = !show.set.is_empty() || !show.bug.is_empty();
             if is_changed && show.breaks.is_none() {
-                check(&demo.id, show, 0..20);
+                check(&demo.id, show, seeds.clone());
             }
         }
     }
+}
+
+#[test]
+fn demos_pass() {
+    check_passing_demos(&(0..1));
+}
+
+#[test]
+#[ignore = "full tier"]
+fn demos_pass_with_the_remaining_seeds() {
+    check_passing_demos(&(1..20));
 }
 
 /// That the scenario fails with this setting or bug is told elsewhere; here, that it is this property.
@@ -64,7 +75,7 @@ fn what_has_to_break_does() {
 }
 
 #[track_caller]
-fn check(id: &str, show: &Show, seeds: std::ops::Range<u64>) {
+fn check(id: &str, show: &Show, seeds: Range<u64>) {
     for loaded in with(&show.scenario, &show.set, &show.bug) {
         for seed in seeds.clone() {
             let record = (loaded.entry.run)(&plan_of(&loaded, seed), seed, &Watch::QUIET);

@@ -13,6 +13,7 @@ mod gallery;
 mod histories;
 mod hunt;
 mod markdown;
+mod negative_controls;
 #[cfg(unix)]
 mod newcomer;
 mod properties;

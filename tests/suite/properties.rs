@@ -191,6 +191,7 @@ fn after_the_bad_day_everything_is_answered() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_same_seed_is_the_same_run() {
     let bugs = planted();
     let text = |rehearsal: &Rehearsal| rehearsal.toml(Ending::Open, &bugs);

@@ -1,151 +1,92 @@
-//! The bundled scenarios: they hold, and they hold because of what they say, not by accident.
+//! Every bundled scenario passes with seeds 0..20. Each tier runs its share of the seeds once.
 
 use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use std::ops::RangeInclusive;
 
 use rehearsal::protocols::catalog::CATALOG;
-use rehearsal::scenarios::{Request, library, load_all};
-use rehearsal::sim::plan::Watch;
-use rehearsal::sim::record::{Judgement, Record};
-use rehearsal::sim::simulation::Laws;
+use rehearsal::scenarios::library::{self, Bundled};
+use rehearsal::scenarios::{Request, load_all};
+use rehearsal::sim::record::Judgement;
 
-use crate::support::{bundled, called, plan_of};
+use crate::determinism::reruns;
+use crate::negative_controls;
+use crate::support::{bundled, called, golden, map_scenarios, run_expecting};
 
-/// The setting after `# Fails with: --set` in the header.
-fn breaker(text: &str) -> Option<String> {
-    let found = text.lines().find_map(|line| line.strip_prefix("# Fails with: --set "));
-    found.map(|setting| setting.trim().to_owned())
+const GOLDEN_HEADER: &str = "\
+# The digest of every bundled scenario under a few seeds; of one with a matrix those of its first and
+# its last point.
+#
+# A digest covers every event of a run in order. It is the same whatever the build profile, the
+# number of threads or the machine.
+#
+# Digests change when a scenario, the engine or a protocol does. If that was meant:
+# REHEARSAL_REWRITE=1 cargo test --test suite golden
+";
+
+/// Only the first and last points of a matrix have golden digests.
+fn has_digests(index: usize, points: usize) -> bool {
+    index == 0 || index + 1 == points
 }
 
-/// The comment before the first key.
-fn header(text: &str) -> Vec<&str> {
-    text.lines().take_while(|line| line.starts_with('#')).collect()
+fn quick_seeds(index: usize, points: usize) -> RangeInclusive<u64> {
+    if has_digests(index, points) { 1..=3 } else { 1..=1 }
 }
 
-fn verdicts(record: &Record) -> String {
-    let measured = record.head.expectations.iter();
-    let lines = measured.map(|m| format!("  {} is {} ({:?})", m.expect, m.measured, m.holds));
-    let violations = record.head.violations.iter().map(|v| format!("  {}", v.message));
-    lines.chain(violations).collect::<Vec<_>>().join("\n")
-}
-
-#[test]
-fn every_scenario_holds() {
-    for scenario in library::ALL {
-        for loaded in bundled(scenario.name, &[]) {
-            let name = called(&loaded);
-            for seed in 0..20 {
-                let record = (loaded.entry.run)(&plan_of(&loaded, seed), seed, &Watch::QUIET);
-                let verdict = record.head.verdict;
-                assert_eq!(verdict, Judgement::Pass, "{name}, seed {seed}:\n{}", verdicts(&record));
+/// Runs the quick tier's checks on one scenario and returns its lines of the golden file.
+fn check(scenario: &Bundled) -> String {
+    let name = scenario.name;
+    let variants =
+        load_all(&Request::of(name), CATALOG).unwrap_or_else(|report| panic!("{name}\n{report}"));
+    assert_eq!(variants.title, scenario.title(), "{name}");
+    assert!(variants.remarks.is_empty(), "{name}:\n{}", variants.remarks);
+    let points = variants.points;
+    let mut lines = String::new();
+    for (index, loaded) in points.iter().enumerate() {
+        let name = called(loaded);
+        assert!(!loaded.plan.expectations.is_empty(), "{name} has no expectations");
+        let run = |seed| run_expecting(Judgement::Pass, loaded, seed, "unchanged");
+        let records: Vec<_> = quick_seeds(index, points.len()).map(run).collect();
+        if index == 0 {
+            reruns::check(scenario.name, loaded, &records[0]);
+        }
+        if has_digests(index, points.len()) {
+            assert_ne!(records[0].head.digest, records[1].head.digest, "{name} ignores its seed");
+            for record in &records {
+                writeln!(lines, "{name} {} {}", record.head.seed, record.head.digest).unwrap();
             }
         }
     }
-}
-
-/// A scenario whose expectations hold without its faults does not show what its title says.
-#[test]
-fn every_scenario_with_faults_fails_without_them() {
-    for scenario in library::ALL {
-        for mut loaded in bundled(scenario.name, &[]) {
-            let name = called(&loaded);
-            // A swarm draws its day anew, with the faults that stand in its file: it names a setting that breaks it.
-            if loaded.plan.faults.is_empty() || loaded.swarm.is_some() {
-                continue;
-            }
-            loaded.plan.faults.clear();
-            loaded.plan.laws = Laws::default();
-            for seed in 1..=3 {
-                let record = (loaded.entry.run)(&plan_of(&loaded, seed), seed, &Watch::QUIET);
-                let verdict = record.head.verdict;
-                assert_eq!(verdict, Judgement::Fail, "{name}, seed {seed}:\n{}", verdicts(&record));
-            }
-        }
-    }
-}
-
-/// A scenario that is called like a kind of fault shows that kind: it fails without it, whatever else
-/// goes wrong in it.
-#[test]
-fn every_scenario_about_a_fault_fails_without_that_fault() {
-    let mut checked = 0;
-    for scenario in library::ALL {
-        let Some(kind) = scenario.name.strip_prefix("faults/") else { continue };
-        let key = format!("{} = ", kind.replace('-', "_"));
-        let strikes = |table: &str| {
-            let own = table.split("\n[").next().unwrap_or_default();
-            own.lines().any(|line| line.starts_with(&key))
-        };
-        let shown: Vec<bool> = scenario.text.split("\n[[fault]]").skip(1).map(strikes).collect();
-        if !shown.contains(&true) {
-            continue;
-        }
-        checked += 1;
-        for mut loaded in bundled(scenario.name, &[]) {
-            assert_eq!(loaded.plan.faults.len(), shown.len(), "{}", scenario.name);
-            let mut kinds = shown.iter();
-            loaded.plan.faults.retain(|_| kinds.next() == Some(&false));
-            loaded.plan.laws = Laws::default();
-            for seed in 1..=3 {
-                let record = (loaded.entry.run)(&loaded.plan, seed, &Watch::QUIET);
-                let verdict = record.head.verdict;
-                let name = scenario.name;
-                assert_eq!(verdict, Judgement::Fail, "{name}, seed {seed}:\n{}", verdicts(&record));
-            }
-        }
-    }
-    assert!(checked >= 33, "only {checked} scenarios are called like the fault that they show");
-}
-
-/// One without faults names a setting that breaks it.
-#[test]
-fn every_scenario_without_faults_fails_with_the_setting_it_names() {
-    let mut checked = 0;
-    for scenario in library::ALL {
-        let name = scenario.name;
-        let Some(setting) = breaker(scenario.text) else {
-            let has_faults = bundled(name, &[]).iter().all(|one| !one.plan.faults.is_empty());
-            assert!(has_faults, "{name} has no faults and no \"# Fails with: --set KEY=VALUE\"");
-            continue;
-        };
-        checked += 1;
-        for loaded in bundled(name, std::slice::from_ref(&setting)) {
-            let name = called(&loaded);
-            for seed in 1..=3 {
-                let record = (loaded.entry.run)(&plan_of(&loaded, seed), seed, &Watch::QUIET);
-                let verdict = record.head.verdict;
-                assert_eq!(
-                    verdict,
-                    Judgement::Fail,
-                    "{name} with {setting}, seed {seed}:\n{}",
-                    verdicts(&record)
-                );
-            }
-        }
-    }
-    assert!(checked > 0, "no scenario is broken by a setting");
+    negative_controls::check(scenario, &points, &[1]);
+    lines
 }
 
 #[test]
-fn every_scenario_introduces_itself() {
-    let mut titles: BTreeMap<&str, &str> = BTreeMap::new();
+fn scenarios_pass_repeatably_with_golden_digests() {
+    let lines = map_scenarios(check).concat();
+    golden("tests/golden/digests.txt", &format!("{GOLDEN_HEADER}{lines}"));
+}
+
+#[test]
+#[ignore = "full tier"]
+fn scenarios_pass_with_the_remaining_seeds() {
+    map_scenarios(|scenario| {
+        let points = bundled(scenario.name, &[]);
+        for (index, loaded) in points.iter().enumerate() {
+            for seed in (0..20).filter(|seed| !quick_seeds(index, points.len()).contains(seed)) {
+                run_expecting(Judgement::Pass, loaded, seed, "unchanged");
+            }
+        }
+        negative_controls::check(scenario, &points, &[2, 3]);
+    });
+}
+
+#[test]
+fn titles_are_unique() {
+    let mut titles = BTreeMap::new();
     for scenario in library::ALL {
-        let name = scenario.name;
-        let header = header(scenario.text);
-        let watch = header.iter().any(|line| line.starts_with("# Watch: "));
-        assert!(watch, "{name} does not say in its header what to watch for (\"# Watch: ...\")");
-        let opening = header.first().map_or("", |line| line.trim_start_matches('#').trim());
-        assert!(opening.len() > 20, "{name} does not begin with what happens in it: {opening:?}");
-        let title = scenario.title();
+        let (name, title) = (scenario.name, scenario.title());
         assert!(!title.is_empty(), "{name} has no title");
-        if let Some(other) = titles.insert(title, name) {
-            panic!("{name} and {other} have the same title, {title:?}");
-        }
-        let variants = load_all(&Request::of(name), CATALOG).expect("it was loaded before");
-        assert_eq!(variants.title, title, "{name}");
-        assert!(variants.remarks.is_empty(), "{name}:\n{}", variants.remarks.render(false));
-        for loaded in &variants.points {
-            assert!(!loaded.plan.expectations.is_empty(), "{name} expects nothing");
-        }
+        assert_eq!(titles.insert(title, name), None, "{name} reuses the title {title:?}");
     }
-    assert!(titles.len() >= 12, "the library is not read: {titles:?}");
 }

@@ -2,13 +2,16 @@
 
 use std::borrow::Cow;
 use std::fs;
+use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use rayon::prelude::*;
 use rehearsal::protocols::catalog::CATALOG;
+use rehearsal::scenarios::library::{self, Bundled};
 use rehearsal::scenarios::{Loaded, Request, load_all, load_text};
-use rehearsal::sim::plan::Plan;
-use rehearsal::sim::record::Record;
+use rehearsal::sim::plan::{Plan, Watch};
+use rehearsal::sim::record::{Judgement, Record};
 
 /// The folder of the repository.
 pub(crate) fn root() -> &'static Path {
@@ -20,6 +23,16 @@ pub(crate) fn program() -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_rehearsal"));
     command.env("NO_COLOR", "1");
     command
+}
+
+/// The path in an environment variable. If it is unset, reports that the test is skipped.
+pub(crate) fn path_or_skip(variable: &str) -> Option<PathBuf> {
+    let path = std::env::var_os(variable).map(PathBuf::from);
+    if path.is_none() {
+        // Unlike `eprintln!`, this is not captured by the test harness.
+        let _ = writeln!(std::io::stderr(), "skipped: {variable} is not set");
+    }
+    path
 }
 
 /// A bundled scenario with settings changed: every point of its matrix, or itself where it has none.
@@ -36,15 +49,31 @@ pub(crate) fn with(name: &str, set: &[String], bug: &[String]) -> Vec<Loaded> {
     variants.unwrap_or_else(|report| panic!("{name}\n{}", report.render(false))).points
 }
 
-/// The first and the last point of a bundled scenario's matrix, or itself where it has none: of many
-/// points, those in the middle differ in nothing else.
+/// Maps the bundled scenarios on all cores, preserving their order.
+pub(crate) fn map_scenarios<T: Send>(map: impl Fn(&Bundled) -> T + Sync) -> Vec<T> {
+    // A pool per test, so that the harness attributes panic messages to the right test.
+    let pool = rayon::ThreadPoolBuilder::new().stack_size(64 << 20).build().unwrap();
+    pool.install(|| library::ALL.par_iter().with_max_len(1).map(&map).collect())
+}
+
+/// Runs one seed without a trace.
+pub(crate) fn run(loaded: &Loaded, seed: u64) -> Record {
+    (loaded.entry.run)(&plan_of(loaded, seed), seed, &Watch::QUIET)
+}
+
+/// Runs one seed and asserts its verdict. `variant` describes how the scenario was changed.
 #[track_caller]
-pub(crate) fn ends(name: &str) -> Vec<Loaded> {
-    let mut points = bundled(name, &[]);
-    if points.len() > 2 {
-        points.drain(1..points.len() - 1);
-    }
-    points
+pub(crate) fn run_expecting(
+    verdict: Judgement,
+    loaded: &Loaded,
+    seed: u64,
+    variant: &str,
+) -> Record {
+    let record = run(loaded, seed);
+    let (name, head) = (called(loaded), &record.head);
+    let details = (&head.expectations, &head.violations);
+    assert_eq!(head.verdict, verdict, "{name} {variant}, seed {seed}: {details:#?}");
+    record
 }
 
 /// The plan that a seed runs: the scenario's own, or what its swarm draws.

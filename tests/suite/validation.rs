@@ -8,6 +8,7 @@ use rehearsal::scenarios::validation::check;
 use rehearsal::trials;
 
 #[test]
+#[ignore = "full tier"]
 fn the_cheap_checks_hold() {
     let output = Command::new(env!("CARGO_BIN_EXE_rehearsal"))
         .arg("validate")

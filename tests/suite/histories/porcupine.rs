@@ -2,10 +2,7 @@
 //! [Porcupine](https://github.com/anishathalye/porcupine), which is read from
 //! `$REHEARSAL_PUBLIC_HISTORIES/porcupine`.
 
-use std::io::Write as _;
-use std::path::Path;
-
-use crate::support::program;
+use crate::support::{path_or_skip, program};
 
 /// The etcd histories that are linearizable.
 const LINEARIZABLE: [u32; 23] =
@@ -14,13 +11,9 @@ const LINEARIZABLE: [u32; 23] =
 #[test]
 #[ignore = "full tier"]
 fn verdicts_match_the_published_ones() {
-    let Some(folder) = std::env::var_os("REHEARSAL_PUBLIC_HISTORIES") else {
-        // Unlike `eprintln!`, this is not captured by the test harness.
-        writeln!(std::io::stderr(), "skipped: REHEARSAL_PUBLIC_HISTORIES is not set").unwrap();
-        return;
-    };
+    let Some(folder) = path_or_skip("REHEARSAL_PUBLIC_HISTORIES") else { return };
     let check = |name: String, is_linearizable: bool| {
-        let file = Path::new(&folder).join("porcupine").join(&name);
+        let file = folder.join("porcupine").join(&name);
         let output = program().arg("check").arg(file).output().unwrap();
         let errors = String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(i32::from(!is_linearizable)), "{name}\n{errors}");
