@@ -1,5 +1,7 @@
 //! The `rehearsal` command.
 
+mod huge_pages;
+
 fn main() {
-    rehearsal::cli::main(rehearsal::protocols::catalog::CATALOG)
+    rehearsal::cli::main_with_hook(rehearsal::protocols::catalog::CATALOG, huge_pages::enable)
 }

@@ -4,6 +4,8 @@
 use std::ops::Range;
 use std::path::PathBuf;
 
+use rehearsal_experiments::compare::{Arrivals, default_seeds};
+use rehearsal_experiments::table::table;
 use rehearsal_reports::comparison::{Comparison, Difference, Interval, Unit, Variant, Verdict};
 use rehearsal_scenarios::{Loaded, Point};
 use rehearsal_sim::catalog::Entry;
@@ -13,10 +15,10 @@ use serde::Serialize;
 
 use super::print::{self, BOLD, DIM, PLAIN};
 use super::results::Shelf;
-use super::variants::matrix::{default_seeds, verdicts};
+use super::variants::differences::differences;
+use super::variants::matrix::verdicts;
 use super::variants::{
-    Arrivals, Candidate, FEW_SEEDS, Told, cut_short, exit, failures, key, paired, run_all, shown,
-    table, tell, verdict,
+    Candidate, FEW_SEEDS, Told, cut_short, exit, failures, key, run_all, shown, tell, verdict,
 };
 use super::{Exit, Failure, options, replay, say};
 
@@ -118,7 +120,7 @@ impl Side<'_> {
         if !variants.axes.is_empty() && self.point.is_none() {
             let (points, flag) = (variants.points.len(), label.to_lowercase());
             let first = variants.points[0].point.as_ref().map(Point::shown).unwrap_or_default();
-            return Err(Failure::said(
+            return Err(Failure::new(
                 format!(
                     "{} has a matrix of {points} points, and {label} is one of them",
                     self.source
@@ -202,7 +204,7 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     let lacks_points = !args.matrix.is_empty() && a.point.is_none();
     let are_same = (a.set, a.bug, a.point) == (b.set, b.bug, b.point);
     if args.b.is_none() && are_same && !lacks_points {
-        return Err(Failure::said(
+        return Err(Failure::new(
             "there is nothing to compare with: both candidates are the same",
             "name a second scenario, or change one side with --set-b KEY=VALUE, --bug-b BUG, or \
              --point-b N of a matrix",
@@ -211,7 +213,7 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     let is_seed = |set: &String| set.split('=').next().is_some_and(|key| key.trim() == "seed");
     let have_common_seeds = !args.replay || args.seeds.is_some();
     if have_common_seeds && a.set.iter().chain(b.set).any(is_seed) {
-        return Err(Failure::said(
+        return Err(Failure::new(
             "seeds are no difference: both candidates run with all of them",
             "say which with --seeds 0..50; --replay without --seeds compares one run of each",
         ));
@@ -225,8 +227,8 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     }
     let seeds = seeds.unwrap_or_else(|| default_seeds(first.loaded.plan.seed, SEEDS));
     let arrivals = Arrivals::of([&first.loaded, &second.loaded]);
-    let variants = run_all(&candidates, &seeds, args.jobs)?;
-    let differences = paired::differences(&variants[0], &variants[1]);
+    let variants = run_all(&candidates, &seeds, options::runner(args.jobs, args.check_budget))?;
+    let differences = differences(&variants[0], &variants[1]);
     let key = key(&candidates, &variants, &seeds);
     let output = output(&candidates, &variants, &seeds, &arrivals, &differences);
     let exit = exit(&variants);

@@ -3,6 +3,7 @@
 use std::fmt::{self, Write as _};
 
 use clap::ValueEnum;
+use rehearsal_experiments::table::{self, Column};
 use rehearsal_scenarios::Request;
 use rehearsal_scenarios::library::{self, Bundled};
 use rehearsal_sim::catalog::Entry;
@@ -74,11 +75,10 @@ fn scenarios(out: &mut String, catalog: &[Entry]) -> fmt::Result {
     if all.is_empty() {
         say::err("none is built in for these protocols; `new PROTOCOL` writes a first one\n");
     }
-    let width = all.iter().map(|bundled| bundled.name.len()).max().unwrap_or(0);
-    for bundled in all {
-        writeln!(out, "{BOLD}{:<width$}{PLAIN}  {}", bundled.name, bundled.title())?;
-    }
-    Ok(())
+    let rows: Vec<_> =
+        all.iter().map(|one| vec![one.name.to_owned(), one.title().to_string()]).collect();
+    let columns = [Column::left(0, 0).fitted().styled(BOLD), Column::left(2, 0)];
+    table::lines(&columns, &rows).iter().try_for_each(|line| writeln!(out, "{line}"))
 }
 
 /// The demos of the built-in gallery, topic by topic.

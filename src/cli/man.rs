@@ -28,7 +28,7 @@ pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
     let parts = command.get_subcommands();
     let pages: Vec<(String, String)> = [&command].into_iter().chain(parts).map(page).collect();
     interrupt::hold(|| write(folder, &pages)).map_err(|error| {
-        Failure::said(
+        Failure::new(
             format!("can not write manual pages to {}: {}", shown(folder), say::why(&error)),
             "choose another place with --out DIR",
         )

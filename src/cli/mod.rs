@@ -6,39 +6,37 @@
 mod check;
 mod compare;
 mod completions;
-mod exec;
 mod gallery;
 mod hunt;
 mod interrupt;
+mod latest;
 mod list;
 mod man;
-mod memory;
 mod new;
-pub(crate) mod options;
-pub(crate) mod print;
+mod options;
+mod print;
 mod progress;
 mod replay;
 mod report;
 mod results;
-pub(crate) mod run;
+mod run;
 mod say;
 mod schema;
 mod script;
 mod search;
 mod shrink;
-pub(crate) mod statistics;
 mod stored;
 mod survey;
 mod sweep;
 mod trace;
-pub(crate) mod twice;
 mod validate;
 mod variants;
 
 use std::ffi::OsString;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use rehearsal_experiments::error::Failure;
+use rehearsal_experiments::exec;
 use rehearsal_sim::catalog::Entry;
 
 /// How a command ended. The numbers are part of the contract of the command line.
@@ -118,14 +116,27 @@ enum Command {
 ///
 /// `fn main() { rehearsal::cli::main(&[my::ENTRY]) }` gives one's own crate every verb.
 pub fn main(catalog: &[Entry]) -> ! {
-    let exit = run_args(catalog, std::env::args_os());
+    main_with_hook(catalog, |_, _| {})
+}
+
+/// Called with the scenario argument and the number of nodes before `run` produces any output for a
+/// single scenario.
+type BeforeRun = fn(&str, usize);
+
+/// [`main`] with a hook. Unstable: public only for the `rehearsal` binary.
+#[doc(hidden)]
+pub fn main_with_hook(catalog: &[Entry], before_run: BeforeRun) -> ! {
+    let exit = execute(catalog, std::env::args_os().collect(), before_run);
     std::process::exit(i32::from(exit as u8))
 }
 
 /// Runs the command line over arguments, the first of which is the program's name.
 pub fn run_args(catalog: &[Entry], args: impl IntoIterator<Item = OsString>) -> Exit {
+    execute(catalog, args.into_iter().collect(), |_, _| {})
+}
+
+fn execute(catalog: &[Entry], args: Vec<OsString>, before_run: BeforeRun) -> Exit {
     exec::install_panic_hook();
-    let args: Vec<OsString> = args.into_iter().collect();
     if let Some(called) = args.first() {
         options::remember_program(called);
     }
@@ -146,14 +157,8 @@ pub fn run_args(catalog: &[Entry], args: impl IntoIterator<Item = OsString>) -> 
         }
     };
     interrupt::install();
-    match catch_unwind(AssertUnwindSafe(|| dispatch(catalog, &cli.command))) {
-        Ok(Ok(exit)) => exit,
-        Ok(Err(failure)) => failure.print(),
-        Err(_) => {
-            exec::print_own_panic(&exec::own_panic());
-            Exit::OwnPanic
-        }
-    }
+    exec::catch_panic(|| dispatch(catalog, &cli.command, before_run))
+        .unwrap_or_else(|failure| print_failure(&failure))
 }
 
 /// The command line as it is described to shells and manuals, under the name the user calls it by.
@@ -162,9 +167,9 @@ fn command() -> clap::Command {
     Cli::command().name(name).bin_name(name).disable_help_subcommand(true)
 }
 
-fn dispatch(catalog: &[Entry], command: &Command) -> Result<Exit, Failure> {
+fn dispatch(catalog: &[Entry], command: &Command, before_run: BeforeRun) -> Result<Exit, Failure> {
     match command {
-        Command::Run(args) => run::main(catalog, args),
+        Command::Run(args) => run::main(catalog, args, before_run),
         Command::Sweep(args) => sweep::main(catalog, args),
         Command::Shrink(args) => shrink::main(catalog, args),
         Command::Compare(args) => compare::main(catalog, args),
@@ -185,43 +190,41 @@ fn dispatch(catalog: &[Entry], command: &Command) -> Result<Exit, Failure> {
     }
 }
 
-/// Why a command could not do its work.
-#[derive(Debug)]
-pub(crate) enum Failure {
-    /// Diagnostics of a scenario, already rendered.
-    Diagnosed(String),
-    /// A sentence with a cure.
-    Said {
-        /// What is wrong.
-        what: String,
-        /// The cure.
-        help: String,
-    },
-    /// We panicked ourselves.
-    OwnPanic(String),
-}
-
-impl Failure {
-    /// A sentence and its cure.
-    pub(crate) fn said(what: impl Into<String>, help: impl Into<String>) -> Failure {
-        Failure::Said { what: what.into(), help: help.into() }
-    }
-
-    fn print(&self) -> Exit {
-        match self {
-            Failure::Diagnosed(text) => say::err(&format!("{}\n", text.trim_end())),
-            Failure::Said { what, help } => {
-                let (red, cyan, plain) = (print::RED, print::CYAN, print::PLAIN);
-                say::err(&format!("{red}error{plain}: {what}\n"));
-                if !help.is_empty() {
-                    say::err(&format!("{cyan}help{plain}: {help}\n"));
-                }
-            }
-            Failure::OwnPanic(message) => {
-                exec::print_own_panic(message);
-                return Exit::OwnPanic;
+/// Prints an error and returns its exit code.
+fn print_failure(failure: &Failure) -> Exit {
+    let (red, cyan, plain) = (print::RED, print::CYAN, print::PLAIN);
+    match failure {
+        Failure::Diagnosed(text) => say::err(&format!("{}\n", text.trim_end())),
+        Failure::Message { what, help } => {
+            say::err(&format!("{red}error{plain}: {what}\n"));
+            if !help.is_empty() {
+                say::err(&format!("{cyan}help{plain}: {help}\n"));
             }
         }
-        Exit::Usage
+        Failure::OwnPanic(message) => {
+            say::err(&format!(
+                "{red}error{plain}: rehearsal itself panicked; this is a bug in rehearsal\n\
+                 {message}\n\
+                 {cyan}help{plain}: please report it with the command line, the scenario and the seed\n"
+            ));
+            return Exit::OwnPanic;
+        }
+    }
+    Exit::Usage
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_panic_of_ours_is_kept_and_exits_with_101() {
+        exec::install_panic_hook();
+        let failure = exec::catch_panic::<()>(|| panic!("a broken identity")).unwrap_err();
+        // Restore the default hook, so that failing tests print their messages.
+        let _ = std::panic::take_hook();
+        assert!(format!("{failure:?}").contains("a broken identity"), "{failure:?}");
+        assert_eq!(print_failure(&failure) as u8, 101);
+        assert_eq!(Exit::OwnPanic as u8, 101);
     }
 }

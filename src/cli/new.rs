@@ -22,7 +22,7 @@ pub(crate) struct Args {
 pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     let Some(entry) = catalog.iter().find(|entry| entry.name == args.protocol) else {
         let names: Vec<&str> = catalog.iter().map(|entry| entry.name).collect();
-        return Err(Failure::said(
+        return Err(Failure::new(
             format!("there is no protocol `{}`", say::clean(&args.protocol)),
             format!("the protocols are {}", names.join(", ")),
         ));
@@ -59,5 +59,5 @@ fn refused(path: &Path, error: &io::Error) -> Failure {
         ),
         _ => (say::why(error), "choose another place with --out FILE"),
     };
-    Failure::said(format!("can not write {}: {why}", shown(path)), help)
+    Failure::new(format!("can not write {}: {why}", shown(path)), help)
 }

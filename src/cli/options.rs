@@ -5,12 +5,15 @@ use std::ops::Range;
 use std::path::Path;
 use std::sync::OnceLock;
 
+use rehearsal_experiments::runner::Options;
+pub(crate) use rehearsal_experiments::text::path_argument as file;
+use rehearsal_experiments::text::quote;
 use rehearsal_scenarios::{Loaded, MOST_POINTS, Report, Request, Variants};
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::Watch;
 use rehearsal_sim::record::{Head, ViolationKind};
 
-use super::{Failure, say};
+use super::{Failure, progress, say};
 
 /// Which scenario, and what to change in it.
 #[derive(clap::Args, Debug, Clone)]
@@ -40,15 +43,9 @@ pub(crate) struct Scenario {
 impl Scenario {
     /// Loads the scenario; prints its warnings and notes.
     pub(crate) fn load(&self, catalog: &[Entry]) -> Result<Loaded, Failure> {
-        let loaded = rehearsal_scenarios::load(&self.request(), catalog)
-            .map_err(|report| diagnosed(&report))?;
+        let loaded = rehearsal_scenarios::load(&self.request(), catalog)?;
         remark(&loaded.remarks);
         Ok(loaded)
-    }
-
-    /// The same, without a word about warnings and notes.
-    pub(crate) fn load_quietly(&self, catalog: &[Entry]) -> Result<Loaded, Failure> {
-        rehearsal_scenarios::load(&self.request(), catalog).map_err(|report| diagnosed(&report))
     }
 
     /// Loads every point of the scenario's matrix, or the one that was asked for; prints warnings
@@ -61,10 +58,10 @@ impl Scenario {
 
     /// The same, without a word about warnings and notes.
     pub(crate) fn load_all_quietly(&self, catalog: &[Entry]) -> Result<Variants, Failure> {
-        rehearsal_scenarios::load_all(&self.request(), catalog).map_err(|report| diagnosed(&report))
+        rehearsal_scenarios::load_all(&self.request(), catalog).map_err(Failure::from)
     }
 
-    fn request(&self) -> Request<'_> {
+    pub(crate) fn request(&self) -> Request<'_> {
         let Scenario { source, set, bug, matrix, point, .. } = self;
         Request { source, set, bug, matrix, point: *point }
     }
@@ -105,8 +102,9 @@ impl Scenario {
     }
 }
 
-fn diagnosed(report: &Report) -> Failure {
-    Failure::Diagnosed(report.render(true))
+/// Experiment options that show progress on the terminal.
+pub(crate) fn runner(jobs: Option<u16>, check_budget: u64) -> Options {
+    Options { jobs, check_budget, progress: progress::start }
 }
 
 /// Prints warnings and notes.
@@ -128,11 +126,6 @@ pub(super) fn remember_program(called: &OsStr) {
 /// What the user calls this program.
 pub(crate) fn program() -> &'static str {
     PROGRAM.get().map_or("rehearsal", String::as_str)
-}
-
-/// The path of a file as a word of a command line that is no option.
-pub(crate) fn file(path: &str) -> String {
-    if path.starts_with('-') { quote(&format!("./{path}")) } else { quote(path) }
 }
 
 /// An option with its value, as words of a command line.
@@ -196,16 +189,6 @@ pub(crate) fn point(text: &str) -> Result<u32, String> {
     number.ok_or_else(|| {
         format!("it is no point; points are numbered from 1, to {MOST_POINTS} at most")
     })
-}
-
-/// Quotes a word for a POSIX shell, where it needs it.
-fn quote(word: &str) -> String {
-    let plain = |c: char| c.is_ascii_alphanumeric() || "-_./=:+,@%".contains(c);
-    if !word.is_empty() && word.chars().all(plain) {
-        word.to_owned()
-    } else {
-        format!("'{}'", word.replace('\'', r"'\''"))
-    }
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ use std::io::IsTerminal as _;
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use rehearsal_experiments::progress::{Indicator, Task};
 use rehearsal_scenarios::shrink::Size;
 use rehearsal_sim::plan::Plan;
 use rehearsal_sim::time::{SimTime, Span};
@@ -42,6 +43,8 @@ pub(super) fn watched(plan: &Plan) -> (Watched, Option<fn(SimTime)>) {
     (Watched, is_seen.then_some(tell as fn(SimTime)))
 }
 
+impl Indicator for Watched {}
+
 impl Drop for Watched {
     fn drop(&mut self) {
         if let Some(Bar { shown: Some(bar), .. }) = BAR.take() {
@@ -71,9 +74,16 @@ fn new_bar(length: u64, template: &str) -> ProgressBar {
     bar.with_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()))
 }
 
-/// A bar for many runs, which counts them.
-pub(super) fn runs(count: u64) -> ProgressBar {
-    new_bar(count, "{bar:14} {pos} of {len} runs, {eta} left")
+/// Creates the progress bar of a task.
+pub(super) fn start(task: Task<'_>) -> Box<dyn Indicator> {
+    match task {
+        Task::Simulation(plan) => Box::new(watched(plan).0),
+        Task::Runs(runs) => {
+            Box::new(Runs(new_bar(runs, "{bar:14} {pos} of {len} runs, {eta} left")))
+        }
+        Task::Seeds { total, known, failed } => Box::new(Seeds::new(total, known, failed)),
+        Task::Shrink(runs) => Box::new(Runs(new_bar(runs, "{bar:14} {pos} runs {wide_msg}"))),
+    }
 }
 
 /// `12.4s of 20s simulated, 3s left`.
@@ -97,7 +107,7 @@ fn rest(nanos: u128) -> String {
 }
 
 /// How far a sweep is: a bar on stderr, where that is a terminal.
-pub(super) struct Seeds {
+struct Seeds {
     bar: ProgressBar,
     begun: Instant,
     all: u64,
@@ -109,23 +119,9 @@ pub(super) struct Seeds {
 impl Seeds {
     /// A bar for `all` seeds, of which some are known already and take no time; of those, `failed`
     /// did so.
-    pub(super) fn new(all: u64, known: u64, failed: u64) -> Seeds {
+    fn new(all: u64, known: u64, failed: u64) -> Seeds {
         let bar = new_bar(all, "{bar:14} {percent:>3}% {wide_msg}");
         Seeds { bar, begun: Instant::now(), all, known, finished: 0, failed }
-    }
-
-    /// One more seed was run.
-    pub(super) fn finished(&mut self, failed: bool) {
-        self.finished += 1;
-        self.failed += u64::from(failed);
-    }
-
-    /// Shows where the sweep is.
-    pub(super) fn show(&self) {
-        if !self.bar.is_hidden() {
-            self.bar.set_position(self.known + self.finished);
-            self.bar.set_message(self.sentence(self.begun.elapsed()));
-        }
     }
 
     /// `120 of 1 000 seeds, 64.2/s, 2 failed, 14s left`.
@@ -149,22 +145,33 @@ impl Seeds {
     }
 }
 
-/// How far a search for something smaller is: a line on stderr, where that is a terminal.
-pub(super) struct Search(ProgressBar);
-
-impl Search {
-    /// A bar over the runs that the search may take.
-    pub(super) fn new(runs: u64) -> Search {
-        Search(new_bar(runs, "{bar:14} {pos} runs {wide_msg}"))
+impl Indicator for Seeds {
+    fn finished(&mut self, failed: bool) {
+        self.finished += 1;
+        self.failed += u64::from(failed);
     }
 
-    /// One more run is over.
-    pub(super) fn ran(&self) {
+    fn refresh(&self) {
+        if !self.bar.is_hidden() {
+            self.bar.set_position(self.known + self.finished);
+            self.bar.set_message(self.sentence(self.begun.elapsed()));
+        }
+    }
+}
+
+/// A bar that counts runs.
+struct Runs(ProgressBar);
+
+impl Indicator for Runs {
+    fn finished(&mut self, _: bool) {
         self.0.inc(1);
     }
 
-    /// Something smaller was found.
-    pub(super) fn found(&self, size: &Size) {
+    fn suspend(&self, print: &mut dyn FnMut()) {
+        self.0.suspend(print);
+    }
+
+    fn smaller(&self, size: &Size) {
         if !self.0.is_hidden() {
             let operations = print::counted(size.fault_operations, "fault operation");
             let nodes = print::counted(size.servers + size.clients, "node");
@@ -174,7 +181,7 @@ impl Search {
     }
 }
 
-impl Drop for Search {
+impl Drop for Runs {
     fn drop(&mut self) {
         self.0.finish_and_clear();
     }

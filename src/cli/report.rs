@@ -7,7 +7,7 @@ use std::path::{Component, Path, PathBuf};
 use rehearsal_reports::index::{Index, Shelf};
 
 use super::results::{is_stdout, put_file, shown};
-use super::{Exit, Failure, print, say, stored, survey};
+use super::{Exit, Failure, latest, print, say, stored, survey};
 
 /// What `report` takes.
 #[derive(clap::Args, Debug)]
@@ -31,7 +31,7 @@ pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
         return put(&file, &page, "report", "");
     }
     if folder.join("run.json").is_file() {
-        return Err(Failure::said(
+        return Err(Failure::new(
             format!("{} has no {}", shown(&folder), stored::NAME),
             "its page can not be drawn again without; run the scenario again",
         ));
@@ -51,7 +51,7 @@ fn is_drawn_once(folder: &Path) -> Result<(), Failure> {
     } else {
         return Ok(());
     };
-    Err(Failure::said(
+    Err(Failure::new(
         format!("{} holds {what}, which keep no record to draw from", shown(folder)),
         format!("look at its {file}; a folder above it can have a page that links to it"),
     ))
@@ -64,11 +64,11 @@ fn index(folder: &Path, args: &Args) -> Result<Exit, Failure> {
     let found = survey::look(folder, &base)?;
     if found.shelves.is_empty() {
         return Err(match found.unreadable.as_slice() {
-            [] => Failure::said(
+            [] => Failure::new(
                 format!("there are no results in {}", shown(folder)),
                 "`run` writes them to `results`; name that folder, or one in it",
             ),
-            [first, ..] => Failure::said(
+            [first, ..] => Failure::new(
                 format!(
                     "no result in {} can be read; {}: {}",
                     shown(folder),
@@ -115,7 +115,7 @@ fn put(file: &Path, page: &str, what: &str, more: &str) -> Result<Exit, Failure>
         return Ok(Exit::Held);
     }
     let refused = |why: String| {
-        Failure::said(format!("can not write {}: {why}", shown(file)), "choose another --out FILE")
+        Failure::new(format!("can not write {}: {why}", shown(file)), "choose another --out FILE")
     };
     if !may_write(file).map_err(|error| refused(say::why(&error)))? {
         return Err(refused("there is another file of this name".to_owned()));
@@ -148,18 +148,18 @@ pub(super) fn resolve(named: &Path) -> Result<PathBuf, Failure> {
         Ok(found) => found,
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             return Err(match fs::read_link(named) {
-                Ok(target) => Failure::said(
+                Ok(target) => Failure::new(
                     format!("{} points to {}, which is gone", shown(named), shown(&target)),
                     "name another run's folder",
                 ),
-                Err(_) => Failure::said(
+                Err(_) => Failure::new(
                     format!("there is no folder {}", shown(named)),
                     "name a run's folder, like results/raft-leader-crash/latest, or one above it",
                 ),
             });
         }
         Err(error) => {
-            return Err(Failure::said(
+            return Err(Failure::new(
                 format!("can not read {}: {}", shown(named), say::why(&error)),
                 "name another folder",
             ));
@@ -173,12 +173,12 @@ pub(super) fn resolve(named: &Path) -> Result<PathBuf, Failure> {
         return Ok(parent.unwrap_or(Path::new(".")).to_owned());
     }
     if named.file_name().is_some_and(|name| name == "latest") {
-        let folder = survey::pointed(named).map(|leaf| named.with_file_name(leaf));
+        let folder = latest::read_file(named).map(|leaf| named.with_file_name(leaf));
         if let Some(folder) = folder.filter(|folder| folder.is_dir()) {
             return Ok(folder);
         }
     }
-    Err(Failure::said(
+    Err(Failure::new(
         format!("{} is a file", shown(named)),
         "name the folder of a run, or one above it",
     ))
@@ -195,19 +195,19 @@ fn way(file: &Path, folder: &Path) -> Result<String, Failure> {
     }
     let parent = file.parent().filter(|parent| !parent.as_os_str().is_empty());
     let from = parent.unwrap_or(Path::new(".")).canonicalize().map_err(|error| {
-        Failure::said(
+        Failure::new(
             format!("can not write {}: {}", shown(file), say::why(&error)),
             "make its folder first, or choose another --out FILE",
         )
     })?;
     let to = folder.canonicalize().map_err(|error| {
-        Failure::said(
+        Failure::new(
             format!("can not read {}: {}", shown(folder), say::why(&error)),
             "name another folder",
         )
     })?;
     relative(&from, &to).ok_or_else(|| {
-        Failure::said(
+        Failure::new(
             format!("no link leads from {} to {}", shown(&from), shown(&to)),
             "choose an --out FILE on the same drive",
         )

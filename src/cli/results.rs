@@ -6,12 +6,15 @@ use std::io::{self, ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use rehearsal_experiments::files::sync_folder_of;
+use rehearsal_experiments::host::Host;
+pub(crate) use rehearsal_experiments::text::shown;
 use rehearsal_reports::{Replay, Reproduce};
 use rehearsal_scenarios::Drawn;
 use rehearsal_sim::record::{Head, Record};
 use serde::Serialize;
 
-use super::{Failure, interrupt, options, say, stored, trace};
+use super::{Failure, interrupt, latest, options, say, stored, trace};
 use crate::formats::Written;
 
 /// The scenario that a swarm drew, as a file that can be run.
@@ -31,23 +34,6 @@ pub(crate) struct Output<'a> {
     /// Relative to the results folder, sorted.
     files: &'a [String],
     host: Host,
-}
-
-/// What depends on the machine; the only part in which two equal runs may differ.
-#[derive(Serialize, Clone, Copy)]
-pub(crate) struct Host {
-    /// Time the run took, without reports.
-    pub(crate) wall_ns: u64,
-    /// Threads used.
-    pub(crate) threads: usize,
-    /// The operating system.
-    pub(crate) os: &'static str,
-}
-
-impl Host {
-    pub(crate) fn new(wall_ns: u64, threads: usize) -> Host {
-        Host { wall_ns, threads, os: std::env::consts::OS }
-    }
 }
 
 /// The results of a run on disk.
@@ -72,7 +58,7 @@ impl Shelf {
         interrupt::hold(|| shelf.probe()).map_err(|error| shelf.unwritable(&error))?;
         let latest = shelf.folder.join("latest");
         if latest.symlink_metadata().is_ok_and(|found| found.is_dir()) {
-            return Err(Failure::said(
+            return Err(Failure::new(
                 format!("{} is a folder", shown(&latest)),
                 "a link to the newest results goes there; move the folder away, or choose another \
                  place with --out DIR",
@@ -186,7 +172,7 @@ impl Shelf {
             let _ = std::fs::remove_dir_all(&aside);
             return Err(error);
         }
-        point_latest(&self.folder, leaf)
+        latest::update(&self.folder, leaf, &format!(".latest.tmp-{}", unique()))
     }
 
     fn unwritable(&self, error: &io::Error) -> Failure {
@@ -196,7 +182,7 @@ impl Shelf {
             }
             _ => say::why(error),
         };
-        Failure::said(
+        Failure::new(
             format!("can not write results to {}: {why}", shown(&self.folder)),
             "choose another place with --out DIR",
         )
@@ -233,7 +219,7 @@ pub(crate) fn probe_file(path: &Path, read: &[&Path]) -> Result<(), Failure> {
     let Some(file) = replaced(path) else { return Ok(()) };
     let is_same = |input: &&Path| input.canonicalize().ok() == file.canonicalize().ok();
     if file.exists() && read.iter().any(is_same) {
-        return Err(Failure::said(
+        return Err(Failure::new(
             format!("{} is read, and would be replaced", shown(path)),
             "choose another place for what is written",
         ));
@@ -271,17 +257,12 @@ fn unwritable_file(path: &Path, error: &io::Error) -> Failure {
         ErrorKind::NotFound => ("its folder does not exist".to_owned(), "make the folder first"),
         _ => (say::why(error), "choose another place for it"),
     };
-    Failure::said(format!("can not write {}: {why}", shown(path)), help)
+    Failure::new(format!("can not write {}: {why}", shown(path)), help)
 }
 
 /// The command line that runs a scenario file.
 pub(crate) fn run_line(file: &Path) -> String {
     format!("{} run {}", options::program(), options::file(&file.display().to_string()))
-}
-
-/// A path for people.
-pub(crate) fn shown(path: &Path) -> String {
-    say::clean(&path.display().to_string())
 }
 
 /// Distinct for every call of every process on this machine.
@@ -315,22 +296,6 @@ pub(crate) fn write_file(path: &Path, bytes: &[u8]) -> io::Result<()> {
     sync_folder_of(&path)
 }
 
-/// Puts the name of a file or folder on disk: one that is new or was renamed is found after a crash
-/// only when the folder it lies in is on disk as well.
-pub(crate) fn sync_folder_of(path: &Path) -> io::Result<()> {
-    let Some(folder) = path.parent().filter(|_| cfg!(unix)) else { return Ok(()) };
-    let here = folder.as_os_str().is_empty();
-    let folder = std::fs::File::open(if here { Path::new(".") } else { folder });
-    match folder.and_then(|folder| folder.sync_all()) {
-        // A folder that may be written to need not be readable, and some systems sync files only.
-        Err(error) if CAN_NOT_SYNC.contains(&error.kind()) => Ok(()),
-        done => done,
-    }
-}
-
-const CAN_NOT_SYNC: [ErrorKind; 3] =
-    [ErrorKind::PermissionDenied, ErrorKind::InvalidInput, ErrorKind::Unsupported];
-
 /// Puts a finished folder in the place of an older one of the same name. Another run may be doing
 /// the same; then the last one stays.
 fn replace(aside: &Path, folder: &Path) -> io::Result<()> {
@@ -362,19 +327,6 @@ fn is_folder(path: &Path) -> io::Result<bool> {
         Ok(_) => Err(ErrorKind::NotADirectory.into()),
         Err(_) => Ok(false),
     }
-}
-
-/// Lets `latest` beside the results point to the newest; a file with its name where the system has
-/// no symbolic links.
-fn point_latest(folder: &Path, leaf: &str) -> io::Result<()> {
-    let aside = folder.join(format!(".latest.tmp-{}", unique()));
-    #[cfg(unix)]
-    std::os::unix::fs::symlink(leaf, &aside)?;
-    #[cfg(not(unix))]
-    std::fs::write(&aside, leaf)?;
-    std::fs::rename(&aside, folder.join("latest")).inspect_err(|_| {
-        let _ = std::fs::remove_file(&aside);
-    })
 }
 
 /// The trace as text, when there is a violation to look at: a line per row.

@@ -5,14 +5,15 @@ use std::ops::Range;
 use std::path::PathBuf;
 use std::time::Instant;
 
+use rehearsal_experiments::determinism;
+use rehearsal_experiments::host::Host;
 use rehearsal_scenarios::{Drawn, Loaded, Variants};
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::Watch;
 use rehearsal_sim::record::{Judgement, Record, Violation, ViolationKind};
 
-use super::results::{Host, Shelf};
-pub(crate) use super::twice::compare;
-use super::{Exit, Failure, exec, memory, options, print, progress, results, say, twice, variants};
+use super::results::Shelf;
+use super::{BeforeRun, Exit, Failure, exec, options, print, progress, results, say, variants};
 
 /// What `run` takes.
 #[derive(clap::Args, Debug)]
@@ -49,17 +50,17 @@ pub(crate) struct Args {
     scenario: options::Scenario,
 }
 
-pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
+pub(crate) fn main(catalog: &[Entry], args: &Args, before_run: BeforeRun) -> Result<Exit, Failure> {
     let mut variants = args.scenario.load_all_quietly(catalog)?;
     if let [only] = &variants.points[..] {
-        memory::enlarge_pages(&args.scenario.source, only.plan.nodes.len());
+        before_run(&args.scenario.source, only.plan.nodes.len());
     }
     options::remark(&variants.remarks);
     if !variants.axes.is_empty() && args.scenario.point.is_none() {
         return matrix(args, variants);
     }
     if args.seeds.is_some() {
-        return Err(Failure::said(
+        return Err(Failure::new(
             "one run has one seed, and --seeds is for all points of a matrix",
             "say which with --seed N, or use `sweep` for many seeds",
         ));
@@ -81,13 +82,13 @@ fn matrix(args: &Args, variants: Variants) -> Result<Exit, Failure> {
     ];
     if let Some((_, what)) = for_one.into_iter().find(|(is_asked, _)| *is_asked) {
         let points = print::counted(variants.points.len() as u64, "point");
-        return Err(Failure::said(
+        return Err(Failure::new(
             format!("{what}, and this is a matrix of {points}"),
             "say which with --point N",
         ));
     }
     let only = args.seed.map(options::only).transpose().map_err(|why| {
-        Failure::said(why, "add --point N for one point of the matrix, or choose another seed")
+        Failure::new(why, "add --point N for one point of the matrix, or choose another seed")
     })?;
     let asked = variants::matrix::Asked {
         scenario: &args.scenario,
@@ -112,7 +113,7 @@ fn simulate(args: &Args, loaded: &Loaded, seed: u64) -> Result<(Record, u64), Fa
     let mut record = exec::run(&loaded.entry, &plan, seed, &watch)?;
     let wall_ns = u64::try_from(begun.elapsed().as_nanos()).unwrap_or(u64::MAX);
     if args.twice {
-        twice::check(loaded, &mut record, &watch)?;
+        determinism::check(loaded, &mut record, &watch, progress::start)?;
     }
     Ok((record, wall_ns))
 }

@@ -108,7 +108,7 @@ fn violated(played: &Played) -> String {
 
 fn read(file: &Path) -> Result<Script, Failure> {
     let text = std::fs::read_to_string(file).map_err(|error| {
-        Failure::said(
+        Failure::new(
             format!("can not read the script {}: {}", shown(file), say::why(&error)),
             "a script is a text file that begins with its cluster: `cluster raft servers=3`",
         )
@@ -133,7 +133,7 @@ fn rewrite(args: &Args, script: &Script, played: &Played) -> Result<Exit, Failur
         }
     }
     interrupt::hold(|| replace(&args.file, &text)).map_err(|error| {
-        Failure::said(
+        Failure::new(
             format!("can not rewrite {}: {}", script.path, say::why(&error)),
             "the script is as it was; it and its folder must be writable",
         )
@@ -172,7 +172,7 @@ impl Script {
     fn play(&self, catalog: &[Entry], bugs: &[String]) -> Result<Played, Failure> {
         let header: Vec<(usize, &str)> = self.header().collect();
         let (Some((line, _)), Some((last, _))) = (header.first(), header.last()) else {
-            return Err(Failure::said(
+            return Err(Failure::new(
                 format!("{} has no commands", self.path),
                 "begin with the cluster: `cluster raft servers=3 clients=1`",
             ));
@@ -215,7 +215,7 @@ impl Script {
                 format!("the commands are {}", names.join(", "))
             };
             let what = format!("{}:{line}: `{}` is no command here", self.path, say::clean(word));
-            return Err(Failure::said(what, help));
+            return Err(Failure::new(what, help));
         }
         Ok(())
     }
@@ -230,7 +230,7 @@ impl Script {
     ) -> Result<Loaded, Failure> {
         let words: Vec<&str> = header.split_whitespace().collect();
         let ["cluster", protocol, settings @ ..] = words.as_slice() else {
-            return Err(Failure::said(
+            return Err(Failure::new(
                 format!("{}:{line}: the first command is `{}`", self.path, say::clean(header)),
                 "begin with the cluster: `cluster raft servers=3 clients=1`",
             ));
@@ -238,7 +238,7 @@ impl Script {
         let mut set = Vec::new();
         for setting in settings {
             let Some((key, _)) = setting.split_once('=') else {
-                return Err(Failure::said(
+                return Err(Failure::new(
                     format!("{}:{line}: \"{setting}\" sets nothing", self.path),
                     "write key=value: `servers=3`, `raft.heartbeat=50ms`",
                 ));

@@ -2,20 +2,21 @@
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, Instant};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
+use rehearsal_experiments::runner::lock;
+use rehearsal_experiments::shrinker::{Shrinker, SoFar};
+use rehearsal_experiments::table::{self, Column};
 use rehearsal_scenarios::Loaded;
-use rehearsal_scenarios::shrink::{self, Budget, Ended, Refused, Runner, Shrunk, Size, Spent};
+use rehearsal_scenarios::shrink::{Budget, Ended, Refused, Shrunk, Size, Spent};
 use rehearsal_sim::catalog::Entry;
-use rehearsal_sim::plan::{Plan, Watch};
-use rehearsal_sim::record::{Head, Judgement, Record, Violation};
+use rehearsal_sim::record::{Head, Judgement, Violation};
 use rehearsal_sim::time::Span;
 use serde::Serialize;
 
-use super::progress::Search;
 use super::results::{self, Shelf};
-use super::{Exit, Failure, exec, interrupt, options, print, say};
+use super::{Exit, Failure, interrupt, options, print, say};
 
 /// What `shrink` takes.
 #[derive(clap::Args, Debug)]
@@ -52,12 +53,13 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     };
     let budget = Budget { runs: args.runs, ..Budget::default() };
     let time = args.budget.map(|time| Duration::from_nanos(time.0));
-    let mut bench = Bench::new(&loaded, args.scenario.check_budget, budget, time);
-    let so_far = Arc::clone(&bench.so_far);
+    let shrinker =
+        Shrinker::new(&loaded, options::runner(None, args.scenario.check_budget), budget, time);
+    let so_far = Arc::clone(&shrinker.so_far);
     let place = (shelf, args.out.clone());
     let at_last = Arc::clone(&so_far);
     let _last_words = interrupt::last_words(move || last_words(&at_last, &place));
-    let found = bench.search(&loaded, seed, catalog, budget)?;
+    let found = shrinker.shrink(seed, catalog)?;
     let shrunk = match found {
         Ok(shrunk) => shrunk,
         Err(refused) => return nothing(args, seed, &refused),
@@ -78,94 +80,6 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     Ok(Exit::Violated)
 }
 
-/// The smallest so far, for an interrupt: its text, and the facts of the run at the start.
-#[derive(Default)]
-struct SoFar {
-    head: Option<Head>,
-    text: Option<String>,
-}
-
-/// Runs plans on this thread until an instant.
-pub(crate) struct Bench<'a> {
-    entry: &'a Entry,
-    watch: Watch,
-    until: Option<Instant>,
-    bar: Search,
-    so_far: Arc<Mutex<SoFar>>,
-    /// What went wrong with us.
-    failure: Option<Failure>,
-}
-
-impl<'a> Bench<'a> {
-    pub(crate) fn new(
-        loaded: &'a Loaded,
-        check_budget: u64,
-        budget: Budget,
-        time: Option<Duration>,
-    ) -> Bench<'a> {
-        Bench {
-            entry: &loaded.entry,
-            watch: Watch { check_budget, ..Watch::QUIET },
-            until: time.and_then(|time| Instant::now().checked_add(time)),
-            bar: Search::new(budget.runs),
-            so_far: Arc::default(),
-            failure: None,
-        }
-    }
-
-    /// Makes what a seed violates smaller.
-    pub(crate) fn search(
-        &mut self,
-        loaded: &Loaded,
-        seed: u64,
-        catalog: &[Entry],
-        budget: Budget,
-    ) -> Result<Result<Shrunk, Refused>, Failure> {
-        let found = shrink::shrink(loaded, seed, catalog, budget, self);
-        match self.failure.take() {
-            Some(failure) => Err(failure),
-            None => Ok(found),
-        }
-    }
-
-    fn run_watched(&mut self, plan: &Plan, watch: &Watch) -> Option<Record> {
-        match exec::run(self.entry, plan, plan.seed, watch) {
-            Ok(record) => Some(record),
-            Err(failure) => {
-                self.failure = Some(failure);
-                None
-            }
-        }
-    }
-}
-
-fn lock(so_far: &Mutex<SoFar>) -> std::sync::MutexGuard<'_, SoFar> {
-    so_far.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-impl Runner for Bench<'_> {
-    fn run(&mut self, plan: &Plan) -> Option<Record> {
-        if self.until.is_some_and(|until| Instant::now() >= until) {
-            return None;
-        }
-        let watch = self.watch.clone();
-        let record = self.run_watched(plan, &watch)?;
-        self.bar.ran();
-        lock(&self.so_far).head.get_or_insert_with(|| record.head.clone());
-        Some(record)
-    }
-
-    fn trace(&mut self, plan: &Plan) -> Option<Record> {
-        let watch = Watch { trace_rows: Watch::TRACED.trace_rows, ..self.watch.clone() };
-        self.run_watched(plan, &watch)
-    }
-
-    fn smaller(&mut self, text: &str, size: &Size, _: Spent) {
-        lock(&self.so_far).text = Some(text.to_owned());
-        self.bar.found(size);
-    }
-}
-
 /// Where the smallest scenario is written to.
 fn file(shelf: &Option<Shelf>, out: Option<&Path>, head: Option<&Head>) -> PathBuf {
     match (out, shelf.as_ref().zip(head)) {
@@ -179,7 +93,7 @@ fn file(shelf: &Option<Shelf>, out: Option<&Path>, head: Option<&Head>) -> PathB
 pub(crate) fn put(file: &Path, text: &str) -> Result<(), Failure> {
     if let Some(folder) = file.parent() {
         interrupt::hold(|| std::fs::create_dir_all(folder)).map_err(|error| {
-            Failure::said(
+            Failure::new(
                 format!("can not make the folder {}: {}", results::shown(folder), say::why(&error)),
                 "choose another place with --out FILE",
             )
@@ -215,7 +129,7 @@ fn nothing(args: &Args, seed: u64, refused: &Refused) -> Result<Exit, Failure> {
     let (exit, verdict, what) = match refused {
         Refused::NoScenario(report) => return Err(Failure::Diagnosed(report.render(true))),
         Refused::Stopped => {
-            return Err(Failure::said(
+            return Err(Failure::new(
                 "the time was over before the first run ended",
                 "allow more with --budget",
             ));
@@ -333,8 +247,10 @@ fn table(shrunk: &Shrunk) -> Vec<String> {
         ("duration", [before, after].map(|size| Span(size.duration_ns).to_string())),
         ("events", number(|size| size.events)),
     ];
-    let head = format!("{:<18}{:>10}{:>10}", "", "before", "after");
-    let row =
-        |(name, [before, after]): (&str, [String; 2])| format!("{name:<18}{before:>10}{after:>10}");
-    std::iter::once(head).chain(rows.into_iter().map(row)).collect()
+    let columns = [Column::left(0, 18), Column::right(0, 10), Column::right(0, 10)];
+    let mut lines = vec![table::line(&columns, &["", "before", "after"])];
+    lines.extend(
+        rows.map(|(name, [before, after])| table::line(&columns, &[name, &before, &after])),
+    );
+    lines
 }

@@ -122,7 +122,7 @@ impl Flaw {
 
     /// The same as a failure of the command.
     pub(crate) fn into_failure(self, path: &Path) -> Failure {
-        Failure::said(format!("can not draw {}: {}", shown(path), self.why), self.help)
+        Failure::new(format!("can not draw {}: {}", shown(path), self.why), self.help)
     }
 }
 

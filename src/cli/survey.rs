@@ -10,7 +10,7 @@ use rehearsal_reports::index::{Index, Page, Run, Shelf, Sweep, Unreadable};
 use serde_json::Value;
 
 use super::results::shown;
-use super::{Failure, print, say, stored};
+use super::{Failure, latest, print, say, stored};
 
 /// Results lie at most so many folders deep.
 const MOST_DEEP: usize = 8;
@@ -77,7 +77,7 @@ impl Survey<'_> {
         while let Some((folder, depth)) = open.pop() {
             count += 1;
             if count > MOST_FOLDERS {
-                return Err(Failure::said(
+                return Err(Failure::new(
                     format!("{} has more than {MOST_FOLDERS} folders in it", shown(self.top)),
                     "name the folder of results, as `run --out` got it",
                 ));
@@ -136,7 +136,7 @@ impl Survey<'_> {
                     report: listing.has_report.then(|| self.link(folder, "report.html")),
                     head,
                     reproduce,
-                    is_latest: is_latest(folder),
+                    is_latest: latest::points_to(folder),
                 };
                 self.shelf(folder).runs.push(run);
             }
@@ -229,20 +229,6 @@ pub(crate) fn part_of_link(name: &OsStr) -> String {
         }
     }
     link
-}
-
-/// Whether `latest` beside a folder points to it.
-fn is_latest(folder: &Path) -> bool {
-    let latest = folder.with_file_name("latest");
-    let target = fs::read_link(&latest).ok().or_else(|| pointed(&latest));
-    target.is_some_and(|target| Some(target.as_os_str()) == folder.file_name())
-}
-
-/// Where a `latest` points that is a file, for want of symbolic links.
-pub(crate) fn pointed(latest: &Path) -> Option<PathBuf> {
-    let is_small = fs::metadata(latest).is_ok_and(|found| found.is_file() && found.len() < 4_096);
-    let leaf = is_small.then(|| fs::read_to_string(latest).ok()).flatten()?;
-    (!leaf.is_empty()).then(|| PathBuf::from(leaf))
 }
 
 fn numbers(file: &Path) -> Result<serde_json::Map<String, Value>, String> {

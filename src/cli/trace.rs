@@ -86,7 +86,7 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     if let (Some(from), Some(to)) = (args.from, args.to)
         && from >= to
     {
-        return Err(Failure::said(
+        return Err(Failure::new(
             format!("nothing is between --from {from} and --to {to}"),
             "write the earlier instant first",
         ));
@@ -158,7 +158,7 @@ fn read(
     let options::Scenario { set, bug, matrix, point, .. } = scenario;
     let changes = !set.is_empty() || !bug.is_empty() || !matrix.is_empty() || point.is_some();
     if changes || seed.is_some() {
-        return Err(Failure::said(
+        return Err(Failure::new(
             format!("{} is a folder of results, in which nothing can be changed", shown(named)),
             "name the scenario instead, or leave out --seed, --set, --bug, --matrix and --point",
         ));
@@ -168,14 +168,14 @@ fn read(
     if !file.is_file() {
         let like =
             run_beside(&folder).map_or(String::new(), |run| format!(", like {},", shown(&run)));
-        return Err(Failure::said(
+        return Err(Failure::new(
             format!("{} is no folder of one run: it has no {}", shown(&folder), stored::NAME),
             format!("name a run's folder{like} or a scenario"),
         ));
     }
     let stored = stored::read(&file).map_err(|flaw| flaw.into_failure(&file))?;
     if stored.record.trace.is_empty() {
-        return Err(Failure::said(
+        return Err(Failure::new(
             format!("no trace is kept in {}", shown(&folder)),
             again(&stored.reproduce.run, verb).map_or_else(
                 || "name the scenario instead".to_owned(),
@@ -220,7 +220,7 @@ fn nodes(record: &Record, named: &[String]) -> Result<Vec<u32>, Failure> {
                 Some(near) => format!("did you mean `{near}`?"),
                 None => format!("there are {}", names().collect::<Vec<_>>().join(", ")),
             };
-            Failure::said(format!("there is no node `{}`", say::clean(wanted)), say::clean(&help))
+            Failure::new(format!("there is no node `{}`", say::clean(wanted)), say::clean(&help))
         })
     };
     named.iter().map(node).collect()

@@ -87,7 +87,7 @@ pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
         probe_file(page, &files.iter().map(PathBuf::as_path).collect::<Vec<_>>())?;
     }
     if args.html.is_some() && files.len() != 1 {
-        return Err(Failure::said(
+        return Err(Failure::new(
             format!("--html draws one history, and these are {}", files.len()),
             "name one file",
         ));
@@ -146,7 +146,7 @@ fn many(args: &Args, files: &[PathBuf], question: &Question) -> Result<Exit, Fai
             }
             Err(failure) => {
                 wrong += 1;
-                failure.print();
+                super::print_failure(&failure);
             }
         }
     }
@@ -197,7 +197,7 @@ fn is_stdin(file: &Path) -> bool {
 
 fn text_of(file: &Path) -> Result<String, Failure> {
     let unreadable = |why: String| {
-        Failure::said(format!("can not read {}: {why}", shown(file)), "name a file with a history")
+        Failure::new(format!("can not read {}: {why}", shown(file)), "name a file with a history")
     };
     let mut bytes = Vec::new();
     let read = match is_stdin(file) {
@@ -229,7 +229,7 @@ fn malformed(file: &Path, text: &str, error: &ReadError) -> Failure {
         let at = error.column as usize - 1 - from;
         what += &format!("\n  | {}\n  | {}^", say::clean(&near), " ".repeat(at));
     }
-    Failure::said(what, error.help.clone())
+    Failure::new(what, error.help.clone())
 }
 
 /// The files that were named, and those in the folders that were.
@@ -243,11 +243,11 @@ fn files(named: &[PathBuf]) -> Result<Vec<PathBuf>, Failure> {
         let before = files.len();
         walk(path, 0, &mut files).map_err(|error| {
             let why = say::why(&error);
-            Failure::said(format!("can not look into {}: {why}", shown(path)), "name its files")
+            Failure::new(format!("can not look into {}: {why}", shown(path)), "name its files")
         })?;
         if files.len() == before {
             let endings = ENDINGS.map(|ending| format!(".{ending}")).join(", ");
-            return Err(Failure::said(
+            return Err(Failure::new(
                 format!("there are no histories in {}", shown(path)),
                 format!(
                     "in folders, files are looked for that end with {endings}; name others. Into results \

@@ -3,6 +3,7 @@
 
 use std::fmt::Write as _;
 
+use rehearsal_experiments::table::{self, Column};
 use rehearsal_sim::check::Bar;
 
 use crate::cli::print::{BOLD, DIM, PLAIN, RED, shorten};
@@ -39,6 +40,9 @@ pub(crate) fn draw(
     // Every instant has a column; where there is room, several.
     let last = instants.len().max(2) - 1;
     let at = |time: u64| place(time) * (strip - 1) / last;
+    let mut columns =
+        [client_width, text_width, from_width, strip].map(|width| Column::left(2, width)).to_vec();
+    columns.push(Column::left(1, 0));
     let mut out = String::new();
     for (which, bar) in bars.iter().take(MOST).enumerate() {
         let (begin, end) = (at(bar.called_ns), bar.ended_ns.map(at));
@@ -59,15 +63,11 @@ pub(crate) fn draw(
         };
         let client = clients.get(which).map_or("", String::as_str);
         let text = shorten(&clean(&bar.text), text_width.max(1));
-        let written = format!(
-            "  {:<client_width$}  {text:<text_width$}  {:<from_width$}  {drawn:<strip$}",
-            shorten(&clean(client), client_width.max(1)),
-            shorten(from(which), from_width.max(1)),
-        );
+        let client = shorten(&clean(client), client_width.max(1));
+        let from = shorten(from(which), from_width.max(1));
         let mark = if bar.is_blamed { "<--" } else { number.as_str() };
-        let whole = format!("{written} {mark}");
-        writeln!(out, "{begin_colour}{}{end_colour}", whole.trim_end())
-            .expect("a string takes text");
+        let row = table::line(&columns, &[&client, &text, &from, &drawn, mark]);
+        writeln!(out, "{begin_colour}{row}{end_colour}").expect("a string takes text");
     }
     if bars.len() > MOST {
         writeln!(out, "  ... and {} more", bars.len() - MOST).expect("a string takes text");

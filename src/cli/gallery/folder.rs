@@ -28,7 +28,7 @@ impl Folder {
                 }
                 _ => say::why(&error),
             };
-            Failure::said(format!("can not make the folder {}: {why}", shown(path)), help)
+            Failure::new(format!("can not make the folder {}: {why}", shown(path)), help)
         })?;
         let files: BTreeSet<OsString> = pages
             .iter()
@@ -44,11 +44,11 @@ impl Folder {
                 Ok(true) => replaced += u64::from(is_there),
                 Ok(false) => {
                     let what = format!("{} is there, and is no page of rehearsal", shown(&file));
-                    return Err(Failure::said(what, format!("move it away, or {help}")));
+                    return Err(Failure::new(what, format!("move it away, or {help}")));
                 }
                 Err(error) => {
                     let what = format!("can not write {}: {}", shown(&file), say::why(&error));
-                    return Err(Failure::said(what, help));
+                    return Err(Failure::new(what, help));
                 }
             }
         }

@@ -7,15 +7,16 @@ mod work;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use rayon::prelude::*;
+use rehearsal_experiments::runner;
 use rehearsal_reports::gallery::Ended;
 use rehearsal_scenarios::gallery::{BUILT_IN, Demo, Gallery};
 use rehearsal_scenarios::nearest;
 use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::plan::Watch;
 
 use self::folder::Folder;
 use self::work::{Page, Runs, Work};
-use super::{Exit, Failure, interrupt, print, progress, results, say};
+use super::{Exit, Failure, interrupt, print, results, say};
 
 /// What `gallery` takes.
 #[derive(clap::Args, Debug)]
@@ -62,10 +63,10 @@ fn read(args: &Args) -> Result<Gallery, Failure> {
     };
     let text = std::fs::read_to_string(file).map_err(|error| {
         let shown = results::shown(file);
-        Failure::said(format!("can not read {shown}: {}", say::why(&error)), "name another file")
+        Failure::new(format!("can not read {shown}: {}", say::why(&error)), "name another file")
     })?;
     Gallery::read(&text).map_err(|why| {
-        Failure::said(
+        Failure::new(
             format!("{} is no gallery: {why}", results::shown(file)),
             "docs/gallery.md of rehearsal has one to start from",
         )
@@ -92,7 +93,7 @@ fn choose(gallery: &mut Gallery, wanted: &[String]) -> Result<(), Failure> {
             Some(near) => format!("did you mean {near}?"),
             None => "`list demos` shows them".to_owned(),
         };
-        return Err(Failure::said(format!("there is no demo {}", say::clean(word)), help));
+        return Err(Failure::new(format!("there is no demo {}", say::clean(word)), help));
     }
     if !wanted.is_empty() {
         gallery.demos.retain(|demo| wanted.iter().any(|word| is_meant(word, demo)));
@@ -113,22 +114,14 @@ fn command(args: &Args) -> String {
 
 /// Makes all pages: single runs side by side, and then each matrix on all cores.
 fn run(work: &Work, jobs: Option<u16>) -> Result<(), Failure> {
-    let threads = jobs.map_or(0, usize::from);
-    let pool = rayon::ThreadPoolBuilder::new().num_threads(threads).build().map_err(|error| {
-        Failure::said(format!("can not start {threads} threads: {error}"), "try a smaller --jobs")
-    })?;
     let is_single = |page: &&Page| matches!(page.runs, Runs::One(_));
     let singles: Vec<&Page> = work.pages.iter().filter(is_single).collect();
-    let bar = progress::runs(singles.len() as u64);
-    let made: Result<(), Failure> = pool.install(|| {
-        singles.par_iter().try_for_each(|page| {
-            work.finish(page, render::page(page, jobs)?)?;
-            bar.inc(1);
-            Ok(())
-        })
-    });
-    bar.finish_and_clear();
-    made?;
+    let render = |index| {
+        let page = singles[usize::try_from(index).expect("an index of a page")];
+        work.finish(page, render::page(page, jobs)?)
+    };
+    let options = super::options::runner(jobs, Watch::QUIET.check_budget);
+    runner::for_each(singles.len() as u64, options, render, |_, (), _| Ok(()))?;
     let rest = work.pages.iter().filter(|page| !is_single(page));
     rest.into_iter().try_for_each(|page| work.finish(page, render::page(page, jobs)?))
 }

@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use rehearsal_experiments::compare::default_seeds;
+use rehearsal_experiments::violations::reasons;
 use rehearsal_reports::comparison::comparison;
 use rehearsal_reports::gallery::{Ended, Number, Show, Value, diagram};
 use rehearsal_reports::{Reproduce, report};
@@ -10,7 +12,7 @@ use rehearsal_sim::plan::Watch;
 use rehearsal_sim::record::{Head, Judgement};
 
 use super::work::{Finished, Page, Runs};
-use crate::cli::variants::matrix::{Asked, compare, default_seeds};
+use crate::cli::variants::matrix::{Asked, compare};
 use crate::cli::{Failure, exec, print, trace};
 
 /// Seeds of each point of a matrix.
@@ -94,16 +96,11 @@ fn ended(page: &Page, heads: &[Head]) -> Ended {
         };
     }
     let why = |head: &Head| {
-        let violated =
-            head.violations.iter().map(|one| format!("{}: {}", one.property, one.message));
-        let open = head.expectations.iter().filter(|one| one.holds.is_none());
-        let first =
-            violated.chain(open.map(|one| format!("{}: {}", one.expect, one.measured))).next();
         let among = match heads.len() {
             1 => String::new(),
             all => format!(" (seed {}, one of {})", head.seed, print::counted(all as u64, "run")),
         };
-        first.unwrap_or_default() + &among
+        reasons(head).next().unwrap_or_default() + &among
     };
     let failed = of(Judgement::Fail).next().map(|head| Ended::Otherwise(why(head)));
     let open = of(Judgement::Inconclusive).next().map(|head| Ended::Unjudged(why(head)));
@@ -121,7 +118,7 @@ fn bars(page: &Page, all: &[(&str, &[Head])]) -> Result<Option<Number>, Failure>
 fn measured((key, name): &(String, String), all: &[(&str, &[Head])]) -> Result<Number, Failure> {
     let value = |(of, heads): &(&str, &[Head])| {
         Value::of(of, key, heads).ok_or_else(|| {
-            Failure::said(
+            Failure::new(
                 format!("no run has the number {key:?}, which the gallery asks for"),
                 "the page of a run lists its metrics; the measures are those of `run` with a matrix",
             )

@@ -55,7 +55,7 @@ pub(super) fn pages(
     }
     gallery.demos = kept;
     if pages.is_empty() {
-        return Err(Failure::said(
+        return Err(Failure::new(
             "the demos that are built in are about other protocols than these",
             "write a gallery of your own, and name it with --from FILE",
         ));

@@ -1,30 +1,19 @@
-//! `rehearsal hunt`: planted bugs, and what it takes to find them.
-//!
-//! A checker that is silent may be blind. So each protocol has bugs that can be switched on, and a hunt
-//! tells which property catches each of them, after how many seeds, and what helps. Before that it
-//! hunts the canary, which always fails: whoever does not find that would report nothing at all.
+//! `rehearsal hunt`: reports which property catches each planted bug, and after how many seeds.
 
-mod campaign;
 mod canary;
-mod statistics;
 mod table;
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
+use rehearsal_experiments::hunt::{self, Config, Outcome};
+use rehearsal_experiments::runner::lock;
 use rehearsal_protocols::canary::PROPERTY;
-use rehearsal_scenarios::shrink::Budget;
-use rehearsal_scenarios::{Loaded, Request, load, nearest};
-use rehearsal_sim::bug::BugInfo;
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::Watch;
 
-use self::campaign::{Campaign, Catch};
-use self::statistics::Share;
-use self::table::{Outcome, Row, Shortest, Table};
-use super::shrink::Bench;
+use self::table::Table;
 use super::{Exit, Failure, interrupt, options, results, say};
 
 /// What `hunt` takes.
@@ -64,16 +53,9 @@ pub(crate) struct Args {
     out: Option<PathBuf>,
 }
 
-/// A bug to be hunted.
-struct Prey {
-    entry: Entry,
-    bug: BugInfo,
-    scenario: String,
-}
-
 pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
-    let prey = prey(catalog, args)?;
-    let loaded = prey.iter().map(|one| one.load(catalog)).collect::<Result<Vec<_>, _>>()?;
+    let targets = hunt::targets(catalog, &args.bugs, args.scenario.as_deref())?;
+    let loaded = targets.iter().map(|one| one.load(catalog)).collect::<Result<Vec<_>, _>>()?;
     if let Some(folder) = &args.out {
         // Where it can not be made, the files in it can not be written, and that is told.
         let _ = std::fs::create_dir_all(folder);
@@ -81,17 +63,25 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
             results::probe_file(&folder.join(name), &[])?;
         }
     }
-    find_canary(args)?;
+    let config = Config {
+        seeds: args.seeds.clone(),
+        rare: args.rare,
+        until_found: args.until_found,
+        shrink: !args.no_shrink,
+        options: options::runner(args.jobs, args.check_budget),
+    };
+    hunt::check_canary(&canary::scenario()?, PROPERTY, config.options)?;
     let done: Arc<Mutex<Vec<&'static str>>> = Arc::default();
     let told = Arc::clone(&done);
     let _last_words = interrupt::last_words(move || {
-        let told = told.lock().unwrap_or_else(PoisonError::into_inner);
+        let told = lock(&told);
         format!("interrupted; {} were hunted: {}\n", told.len(), told.join(", "))
     });
     let mut rows = Vec::new();
-    for (one, loaded) in prey.iter().zip(&loaded) {
-        rows.push(one.hunt(loaded, catalog, args)?);
-        done.lock().unwrap_or_else(PoisonError::into_inner).push(one.bug.slug);
+    for (one, loaded) in targets.iter().zip(&loaded) {
+        let row = one.hunt(loaded, catalog, &config)?;
+        lock(&done).push(row.bug);
+        rows.push(row);
     }
     let table = Table {
         version: env!("CARGO_PKG_VERSION"),
@@ -135,157 +125,4 @@ fn verdict(table: &Table) -> Exit {
         (false, _) => Exit::Violated,
         (true, false) => Exit::Inconclusive,
     }
-}
-
-/// Hunts what always fails.
-fn find_canary(args: &Args) -> Result<(), Failure> {
-    let loaded = canary::scenario()?;
-    let seeds = 0..4;
-    let campaign = Campaign {
-        loaded: &loaded,
-        seeds: seeds.clone(),
-        jobs: 1,
-        check_budget: args.check_budget,
-        until_found: false,
-    };
-    let catch = campaign.go()?;
-    let caught_by = catch.property().map(|(property, _)| property);
-    if catch.found.len() as u64 == seeds.end && caught_by == Some(PROPERTY) {
-        return Ok(());
-    }
-    Err(Failure::OwnPanic(format!(
-        "the canary fails with every seed, and the hunt found it with {} of {}: what fails is not \
-         reported",
-        catch.found.len(),
-        seeds.end
-    )))
-}
-
-/// The bugs that were asked for.
-fn prey(catalog: &[Entry], args: &Args) -> Result<Vec<Prey>, Failure> {
-    let all = catalog.iter().flat_map(|entry| (entry.bugs)().into_iter().map(|bug| (*entry, bug)));
-    // A protocol may be there with several machines: its bugs are hunted with the first one.
-    let mut slugs = BTreeSet::new();
-    let all: Vec<(Entry, BugInfo)> = all.filter(|(_, bug)| slugs.insert(bug.slug)).collect();
-    let prey = |(entry, bug): &(Entry, BugInfo)| {
-        let swarm = || format!("{}/swarm", entry.name);
-        let named = args.scenario.clone().or_else(|| bug.hunt.map(str::to_owned));
-        Prey { entry: *entry, bug: *bug, scenario: named.unwrap_or_else(swarm) }
-    };
-    if all.is_empty() {
-        return Err(Failure::said("no protocol has a planted bug", "see `list protocols`"));
-    }
-    if args.bugs.is_empty() {
-        return Ok(all.iter().map(prey).collect());
-    }
-    let mut found = Vec::new();
-    for name in &args.bugs {
-        let is_it = |(_, bug): &&(Entry, BugInfo)| bug.slug == name || bug.id == Some(name);
-        let Some(one) = all.iter().find(is_it) else {
-            let known = all.iter().map(|(_, bug)| bug.slug);
-            let help = match nearest(name, known) {
-                Some(near) => format!("did you mean {near}? `list bugs` shows all"),
-                None => "`list bugs` shows all".to_owned(),
-            };
-            return Err(Failure::said(format!("there is no bug {}", say::clean(name)), help));
-        };
-        found.push(prey(one));
-    }
-    Ok(found)
-}
-
-impl Prey {
-    /// The scenario, with the bug in it.
-    fn load(&self, catalog: &[Entry]) -> Result<Loaded, Failure> {
-        let bug = [self.bug.slug.to_owned()];
-        let request = Request { bug: &bug, ..Request::of(&self.scenario) };
-        load(&request, catalog).map_err(|report| {
-            let text = report.render(true);
-            let (slug, text) = (self.bug.slug, text.trim_end());
-            Failure::Diagnosed(format!(
-                "{text}\n(to hunt {slug}; name another scenario with --scenario)"
-            ))
-        })
-    }
-
-    fn hunt(&self, loaded: &Loaded, catalog: &[Entry], args: &Args) -> Result<Row, Failure> {
-        let cores = || std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
-        let campaign = Campaign {
-            loaded,
-            seeds: args.seeds.clone(),
-            jobs: args.jobs.map_or_else(cores, usize::from),
-            check_budget: args.check_budget,
-            until_found: args.until_found,
-        };
-        let mut catch = campaign.go()?;
-        let end = args.seeds.end;
-        if let Some(rare) = args.rare.filter(|rare| *rare > end && catch.found.is_empty()) {
-            catch.join(Campaign { seeds: end..rare, until_found: true, ..campaign }.go()?);
-        }
-        let first = catch.found.first().copied().filter(|_| !args.no_shrink);
-        let shortest = match first {
-            Some(seed) => shortest(loaded, seed, catalog, args.check_budget)?,
-            None => None,
-        };
-        Ok(self.row(&catch, shortest))
-    }
-
-    fn row(&self, catch: &Catch, shortest: Option<Shortest>) -> Row {
-        let found = catch.found.len() as u64;
-        let (triggers, suppressors) =
-            catch.ratios().into_iter().partition(statistics::Ratio::is_trigger);
-        let outcome = match (found, catch.evaluations) {
-            (0, 0) => Outcome::NeverReached,
-            (0, _) => Outcome::NotFound,
-            _ => Outcome::Found,
-        };
-        let property = catch.property();
-        Row {
-            protocol: self.entry.name,
-            bug: self.bug.slug,
-            id: self.bug.id,
-            sentence: self.bug.sentence,
-            source: self.bug.source,
-            scenario: self.scenario.clone(),
-            expected: self.bug.property,
-            property: property.map(|(property, _)| property.to_owned()),
-            kind: property.map(|(_, kind)| kind),
-            caught_by: catch
-                .caught_by
-                .iter()
-                .map(|(property, (_, seeds))| (property.clone(), *seeds))
-                .collect(),
-            outcome,
-            seeds: catch.seeds,
-            found,
-            inconclusive: catch.inconclusive,
-            first_seed: catch.found.first().copied(),
-            rate: Share::of(found, catch.seeds),
-            evaluations: catch.evaluations,
-            reached: catch.reached,
-            shortest,
-            triggers,
-            suppressors,
-        }
-    }
-}
-
-/// The smallest plan that still breaks what this seed broke.
-fn shortest(
-    loaded: &Loaded,
-    seed: u64,
-    catalog: &[Entry],
-    check_budget: u64,
-) -> Result<Option<Shortest>, Failure> {
-    let budget = Budget::default();
-    let found =
-        Bench::new(loaded, check_budget, budget, None).search(loaded, seed, catalog, budget)?;
-    Ok(found.ok().map(|shrunk| Shortest {
-        seed: shrunk.seed,
-        fault_operations: shrunk.after.fault_operations,
-        servers: shrunk.after.servers,
-        clients: shrunk.after.clients,
-        operations: shrunk.after.operations,
-        events: shrunk.after.events,
-    }))
 }

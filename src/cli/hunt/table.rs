@@ -2,10 +2,12 @@
 
 use std::fmt::Write as _;
 
+use rehearsal_experiments::hunt::{Outcome, Row};
+use rehearsal_experiments::statistics::{Ratio, Share};
+use rehearsal_experiments::table;
 use rehearsal_sim::record::ViolationKind;
 use serde::Serialize;
 
-use super::statistics::{Ratio, Share};
 use crate::cli::print;
 
 /// The table.
@@ -21,120 +23,58 @@ pub(super) struct Table {
     pub(super) rows: Vec<Row>,
 }
 
-/// A bug.
-#[derive(Serialize)]
-pub(super) struct Row {
-    pub(super) protocol: &'static str,
-    pub(super) bug: &'static str,
-    pub(super) id: Option<&'static str>,
-    pub(super) sentence: &'static str,
-    pub(super) source: &'static str,
-    pub(super) scenario: String,
-    /// The property that is known to catch it.
-    pub(super) expected: &'static str,
-    /// The property that most seeds broke.
-    pub(super) property: Option<String>,
-    pub(super) kind: Option<ViolationKind>,
-    /// Every property that was broken, and by how many seeds.
-    pub(super) caught_by: Vec<(String, u64)>,
-    pub(super) outcome: Outcome,
-    /// How many seeds ran.
-    pub(super) seeds: u64,
-    /// How many of them found it.
-    pub(super) found: u64,
-    pub(super) inconclusive: u64,
-    /// The lowest seed that found it.
-    pub(super) first_seed: Option<u64>,
-    pub(super) rate: Share,
-    /// How often the planted decision was taken, and in how many seeds.
-    pub(super) evaluations: u64,
-    pub(super) reached: u64,
-    pub(super) shortest: Option<Shortest>,
-    /// Families of faults with which it is found more often than without.
-    pub(super) triggers: Vec<Ratio>,
-    /// Families with which it is found less often.
-    pub(super) suppressors: Vec<Ratio>,
+fn first(row: &Row) -> String {
+    row.first_seed.map_or_else(|| "-".to_owned(), |seed| seed.to_string())
 }
 
-/// How the hunt for a bug ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub(super) enum Outcome {
-    /// A seed found it.
-    Found,
-    /// The planted decision was taken, and nothing came of it.
-    NotFound,
-    /// The planted decision was never taken: nothing is proved.
-    NeverReached,
+/// Every property that was broken, the one that most seeds broke first; where there are several,
+/// with the number of seeds that broke each.
+fn caught(row: &Row, quote: &str) -> String {
+    match row.outcome {
+        Outcome::Found => {}
+        Outcome::NotFound => return "not found".to_owned(),
+        Outcome::NeverReached => return "never reached".to_owned(),
+    }
+    let is_first = |name: &str| row.property.as_deref() == Some(name);
+    let mut all: Vec<&(String, u64)> = row.caught_by.iter().collect();
+    all.sort_by_key(|(name, seeds)| (!is_first(name), std::cmp::Reverse(*seeds)));
+    let count = |seeds: u64| match all.len() {
+        1 => String::new(),
+        _ => format!(" {}", print::grouped(seeds)),
+    };
+    let word = |(name, seeds): &&(String, u64)| format!("{quote}{name}{quote}{}", count(*seeds));
+    all.iter().map(word).collect::<Vec<_>>().join(", ")
 }
 
-/// The smallest plan that shows the bug.
-#[derive(Serialize)]
-pub(super) struct Shortest {
-    /// The seed that was made smaller.
-    pub(super) seed: u64,
-    pub(super) fault_operations: u64,
-    pub(super) servers: u64,
-    pub(super) clients: u64,
-    pub(super) operations: u64,
-    pub(super) events: u64,
+/// Names the property that is known to break, where no seed broke it: others were faster.
+fn known_to_break(row: &Row) -> String {
+    let is_expected = |(name, _): &(String, u64)| name == row.expected;
+    match row.outcome == Outcome::Found && !row.caught_by.iter().any(is_expected) {
+        true => format!(" By hand it breaks `{}`, too.", row.expected),
+        false => String::new(),
+    }
 }
 
-impl Row {
-    fn first(&self) -> String {
-        self.first_seed.map_or_else(|| "-".to_owned(), |seed| seed.to_string())
+fn kind(row: &Row) -> &'static str {
+    match row.kind {
+        None => "",
+        Some(ViolationKind::Safety) => "safety",
+        Some(ViolationKind::Liveness) => "liveness",
+        Some(ViolationKind::Expectation) => "expectation",
+        Some(ViolationKind::Panic) => "panic",
+        Some(ViolationKind::Nondeterminism) => "nondeterminism",
     }
+}
 
-    /// Every property that was broken, the one that most seeds broke first; where there are several,
-    /// with the number of seeds that broke each.
-    fn caught(&self, quote: &str) -> String {
-        match self.outcome {
-            Outcome::Found => {}
-            Outcome::NotFound => return "not found".to_owned(),
-            Outcome::NeverReached => return "never reached".to_owned(),
-        }
-        let is_first = |name: &str| self.property.as_deref() == Some(name);
-        let mut all: Vec<&(String, u64)> = self.caught_by.iter().collect();
-        all.sort_by_key(|(name, seeds)| (!is_first(name), std::cmp::Reverse(*seeds)));
-        let count = |seeds: u64| match all.len() {
-            1 => String::new(),
-            _ => format!(" {}", print::grouped(seeds)),
-        };
-        let word =
-            |(name, seeds): &&(String, u64)| format!("{quote}{name}{quote}{}", count(*seeds));
-        all.iter().map(word).collect::<Vec<_>>().join(", ")
-    }
+fn rate(row: &Row) -> String {
+    let Share { share, low, high } = row.rate;
+    let percent = |part: f64| format!("{:.1}", part * 100.0);
+    format!("{} % ({}..{})", percent(share), percent(low), percent(high))
+}
 
-    /// Names the property that is known to break, where no seed broke it: others were faster.
-    fn known_to_break(&self) -> String {
-        let is_expected = |(name, _): &(String, u64)| name == self.expected;
-        match self.outcome == Outcome::Found && !self.caught_by.iter().any(is_expected) {
-            true => format!(" By hand it breaks `{}`, too.", self.expected),
-            false => String::new(),
-        }
-    }
-
-    fn kind(&self) -> &'static str {
-        match self.kind {
-            None => "",
-            Some(ViolationKind::Safety) => "safety",
-            Some(ViolationKind::Liveness) => "liveness",
-            Some(ViolationKind::Expectation) => "expectation",
-            Some(ViolationKind::Panic) => "panic",
-            Some(ViolationKind::Nondeterminism) => "nondeterminism",
-        }
-    }
-
-    fn rate(&self) -> String {
-        let Share { share, low, high } = self.rate;
-        let percent = |part: f64| format!("{:.1}", part * 100.0);
-        format!("{} % ({}..{})", percent(share), percent(low), percent(high))
-    }
-
-    fn plan(&self) -> String {
-        let shortest = self.shortest.as_ref();
-        shortest.map_or_else(|| "-".to_owned(), |found| found.fault_operations.to_string())
-    }
+fn plan(row: &Row) -> String {
+    let shortest = row.shortest.as_ref();
+    shortest.map_or_else(|| "-".to_owned(), |found| found.fault_operations.to_string())
 }
 
 /// The strongest few: `crash x4.2, loss x2.0`.
@@ -173,12 +113,12 @@ impl Table {
             vec![
                 row.bug.to_owned(),
                 row.scenario.clone(),
-                row.caught(quote),
-                row.kind().to_owned(),
-                row.first(),
-                row.rate(),
+                caught(row, quote),
+                kind(row).to_owned(),
+                first(row),
+                rate(row),
                 print::grouped(row.evaluations),
-                row.plan(),
+                plan(row),
                 families(&row.triggers, MOST_FAMILIES),
                 families(&row.suppressors, MOST_FAMILIES),
             ]
@@ -188,21 +128,11 @@ impl Table {
 
     /// Columns for a terminal.
     pub(super) fn text(&self) -> String {
-        let (head, rows) = self.cells("");
-        let width = |column: usize| {
-            let cells = rows.iter().map(|row| row[column].chars().count());
-            cells.chain([head[column].len()]).max().unwrap_or(0)
-        };
-        let widths: Vec<usize> = (0..head.len()).map(width).collect();
-        let line = |cells: Vec<&str>| {
-            let padded = cells.iter().zip(&widths).map(|(cell, width)| format!("{cell:<width$}"));
-            padded.collect::<Vec<_>>().join("  ").trim_end().to_owned() + "\n"
-        };
-        let mut out = format!("{}{}{}", print::BOLD, line(head.clone()), print::PLAIN);
-        for row in &rows {
-            out += &line(row.iter().map(String::as_str).collect());
-        }
-        out
+        let (head, mut rows) = self.cells("");
+        let columns = table::fitted(&vec![true; head.len()]);
+        rows.insert(0, head.into_iter().map(str::to_owned).collect());
+        let lines = table::lines(&columns, &rows);
+        format!("{}{}\n{}{}\n", print::BOLD, lines[0], print::PLAIN, lines[1..].join("\n"))
     }
 
     /// The page.
@@ -240,7 +170,7 @@ impl Table {
         out.push('\n');
         for row in &self.rows {
             let id = row.id.map(|id| format!(" ({id})")).unwrap_or_default();
-            let known = row.known_to_break();
+            let known = known_to_break(row);
             let _ = writeln!(out, "- `{}`{id}: {}. {}.{known}", row.bug, row.sentence, row.source);
         }
         out

@@ -42,7 +42,7 @@ const COMMANDS: &[(&str, &str)] = &[
 pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     let record = trace::record(catalog, &args.scenario, args.seed, "replay")?;
     let Some(mut player) = Player::new(&record) else {
-        return Err(Failure::said("nothing happened in this run", "give it a longer `duration`"));
+        return Err(Failure::new("nothing happened in this run", "give it a longer `duration`"));
     };
     let by_hand = std::io::stdin().is_terminal();
     say::out(&head(&record, &player, by_hand))?;
@@ -56,7 +56,7 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
         }
         let Some(line) = lines.next() else { break };
         let line = line.map_err(|error| {
-            Failure::said(format!("can not read the commands: {}", say::why(&error)), "")
+            Failure::new(format!("can not read the commands: {}", say::why(&error)), "")
         })?;
         let command = line.split('#').next().unwrap_or_default().trim();
         if command == "quit" || command == "exit" || command == "q" {
@@ -71,10 +71,10 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
         match follow(&mut player, command) {
             Ok(text) => say::out(&text)?,
             Err(failure) if by_hand => {
-                failure.print();
+                super::print_failure(&failure);
             }
-            Err(Failure::Said { what, help }) => {
-                return Err(Failure::Said { what: format!("line {number}: {what}"), help });
+            Err(Failure::Message { what, help }) => {
+                return Err(Failure::Message { what: format!("line {number}: {what}"), help });
             }
             Err(failure) => return Err(failure),
         }
@@ -136,7 +136,7 @@ fn follow(player: &mut Player<'_>, line: &str) -> Result<String, Failure> {
                 Some(near) => format!("did you mean `{near}`?"),
                 None => format!("there are {}", words.join(", ")),
             };
-            Err(Failure::said(format!("there is no command `{}`", say::clean(word)), help))
+            Err(Failure::new(format!("there is no command `{}`", say::clean(word)), help))
         }
     }
 }
@@ -147,6 +147,6 @@ fn count(text: &str) -> Result<u64, Failure> {
     }
     text.parse().map_err(|_| {
         let what = format!("`{}` is no number of steps", say::clean(text));
-        Failure::said(what, "write `step 10`, or `until EVENT` to go on to an event")
+        Failure::new(what, "write `step 10`, or `until EVENT` to go on to an event")
     })
 }

@@ -147,7 +147,7 @@ impl<'a> Player<'a> {
         if words.is_empty() {
             let help =
                 "name a node, a message, a word of what happens: `n2 crashes`, `RequestVote`";
-            return Err(Failure::said("which event?", help));
+            return Err(Failure::new("which event?", help));
         }
         let mut rows = self.record.trace.rows();
         let found = match on {
@@ -156,7 +156,7 @@ impl<'a> Player<'a> {
         };
         found.map(|row| row.id).ok_or_else(|| {
             let way = if on { "after" } else { "before" };
-            Failure::said(
+            Failure::new(
                 format!("there is no `{}` {way} {}", say::clean(event), self.now()),
                 if on {
                     "`back until EVENT` looks the other way"
@@ -238,11 +238,11 @@ impl<'a> Player<'a> {
         let Some(found) = found else {
             let head = &self.record.head;
             return Err(match head.violations.first() {
-                None => Failure::said(
+                None => Failure::new(
                     "nothing was violated in this run",
                     "`until EVENT` goes to other events",
                 ),
-                Some(violation) => Failure::said(
+                Some(violation) => Failure::new(
                     format!(
                         "{} is judged over the whole run: {}",
                         violation.property,
@@ -296,7 +296,7 @@ impl<'a> Player<'a> {
                 Some(near) => format!("did you mean `{near}`?"),
                 None => format!("there are {}", names().collect::<Vec<_>>().join(", ")),
             };
-            return Err(Failure::said(format!("there is no node `{}`", say::clean(name)), help));
+            return Err(Failure::new(format!("there is no node `{}`", say::clean(name)), help));
         };
         let name = &self.record.nodes[node as usize].name;
         let fields = self.fields(node, self.row);

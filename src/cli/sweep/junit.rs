@@ -11,9 +11,9 @@ use std::io;
 
 use quick_xml::Writer;
 use quick_xml::events::{BytesDecl, BytesText, Event};
+use rehearsal_experiments::sweep::Summary;
 use rehearsal_sim::record::{Head, Judgement};
 
-use super::summary::Summary;
 use crate::cli::Failure;
 
 /// Seeds that are test cases of their own when they pass, and the size of the blocks otherwise.
@@ -48,7 +48,7 @@ pub(super) fn document(summary: &Summary, tell: &mut Tell<'_>) -> Result<Vec<u8>
         cases.push(Case { seed: *first, name, found });
     }
     write(&facts.scenario, &cases).map_err(|error| {
-        Failure::said(format!("can not write JUnit XML: {error}"), "leave --junit away")
+        Failure::new(format!("can not write JUnit XML: {error}"), "leave --junit away")
     })
 }
 

@@ -2,19 +2,20 @@
 
 use std::fmt::{self, Write as _};
 
+use rehearsal_experiments::determinism::REPEAT;
+use rehearsal_experiments::sweep::{Band, Hits, LATENCIES, Outcome, Summary, Unit};
+use rehearsal_experiments::table::{Column, line};
 use rehearsal_sim::record::Record;
 use rehearsal_sim::time::SimTime;
 
-use super::column::Band;
-use super::row::{LATENCIES, Unit};
-use super::summary::{Outcome, Summary};
-use super::tally::Hits;
-use super::{REPEAT, against};
+use super::against;
 use crate::cli::print::{self, BOLD, DIM, PLAIN, RED, YELLOW};
 use crate::cli::say;
 
 /// The narrowest and the widest column of names.
 const NAMES: (usize, usize) = (20, 40);
+pub(super) const NUMBER: Column = Column::right(1, 11);
+const SEED: Column = Column::left(2, 0);
 
 /// All of it but the last lines, which depend on the machine. `first` is the first run that
 /// something is to be told of, with its trace; `code` where it panicked.
@@ -81,24 +82,25 @@ fn head(out: &mut String, summary: &Summary) -> fmt::Result {
 
 /// A table with a line for each band.
 fn bands(out: &mut String, title: &str, bands: &[Band], width: usize) -> fmt::Result {
-    let [p5, median, p95, least, most] = ["5 %", "median", "95 %", "least", "most"];
-    writeln!(
-        out,
-        "\n{BOLD}{title:<width$}{PLAIN} {p5:>11} {median:>11} {p95:>11} {least:>11} {most:>11}  of seed"
-    )?;
+    let columns = |style| {
+        [Column::left(0, width).styled(style), NUMBER, NUMBER, NUMBER, NUMBER, NUMBER, SEED]
+    };
+    let header = [title, "5 %", "median", "95 %", "least", "most", "of seed"];
+    writeln!(out, "\n{}", line(&columns(BOLD), &header))?;
     for band in bands {
         let name = name(&band.name);
         if band.runs == 0 {
-            writeln!(out, "{name:<width$} {DIM}{:>11}{PLAIN}", "none")?;
+            writeln!(
+                out,
+                "{}",
+                line(&[Column::left(0, width), NUMBER.styled(DIM)], &[name, "none"])
+            )?;
             continue;
         }
         let cells = [band.p5, band.median, band.p95, band.least, band.most];
         let [p5, median, p95, least, most] = cells.map(|cell| value(cell, band.unit));
         let seed = band.most_seed.map_or("-".to_owned(), |seed| seed.to_string());
-        writeln!(
-            out,
-            "{name:<width$} {p5:>11} {median:>11} {p95:>11} {least:>11} {most:>11}  {seed}"
-        )?;
+        writeln!(out, "{}", line(&columns(""), &[name, &p5, &median, &p95, &least, &most, &seed]))?;
     }
     Ok(())
 }
@@ -139,22 +141,18 @@ fn probes(out: &mut String, summary: &Summary, width: usize) -> fmt::Result {
     let runs = summary.facts.digests.len() as u64;
     let missed = summary.probes.iter().filter(|hits| hits.seeds == 0).count();
     let all = summary.probes.len();
-    writeln!(
-        out,
-        "\n{BOLD}{:<width$}{PLAIN} {:>11} {:>11} {:>11}  most in seed",
-        format!("probes ({} of {all} hit)", all - missed),
-        "seeds",
-        "share",
-        "times"
-    )?;
+    let columns = |style| [Column::left(0, width).styled(style), NUMBER, NUMBER, NUMBER, SEED];
+    let title = format!("probes ({} of {all} hit)", all - missed);
+    let header = [&title, "seeds", "share", "times", "most in seed"];
+    writeln!(out, "\n{}", line(&columns(BOLD), &header))?;
     for Hits { name, seeds, hits, most_seed, .. } in &summary.probes {
         let Some(seed) = most_seed else {
-            writeln!(out, "{YELLOW}{name:<width$} {:>11}{PLAIN}", "never hit")?;
+            writeln!(out, "{YELLOW}{}{PLAIN}", line(&columns(""), &[name, "never hit"]))?;
             continue;
         };
         let share = share(*seeds, runs);
         let (seeds, hits) = (print::grouped(*seeds), value(*hits, Unit::Count));
-        writeln!(out, "{name:<width$} {seeds:>11} {share:>11} {hits:>11}  {seed}")?;
+        writeln!(out, "{}", line(&columns(""), &[name, &seeds, &share, &hits, &seed.to_string()]))?;
     }
     Ok(())
 }

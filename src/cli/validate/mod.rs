@@ -1,22 +1,19 @@
-//! `rehearsal validate`: our numbers beside those of theory, papers and real products.
+//! `rehearsal validate`: compares simulated results with theory, papers and real products.
 //!
-//! Each check is a scenario with a file of expectations (`rehearsal_scenarios::validation`). All its
-//! runs are made on all cores, one simulation a thread, and judged in the order of the seeds. What came
-//! of a check is told as soon as it is known, and nothing told is lost when the rest is interrupted.
+//! Each verdict is printed as soon as it is known, so an interrupt loses only unfinished checks.
 
-mod judge;
 mod page;
-mod runs;
 mod table;
 
 use std::path::PathBuf;
 
-use rehearsal_scenarios::library;
-use rehearsal_scenarios::validation::{self, Check};
+use rehearsal_experiments::validate::{self, Config, Verdict};
+use rehearsal_scenarios::Request;
 use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::plan::Watch;
+use rehearsal_sim::record::Head;
 
 use super::{Exit, Failure, options, say};
-use judge::Verdict;
 
 /// What `validate` takes.
 #[derive(clap::Args, Debug)]
@@ -60,11 +57,12 @@ fn some(text: &str) -> Result<u64, String> {
 
 /// Runs the checks that are asked for.
 pub(super) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
-    let checks = checks(catalog, args)?;
-    let plan = runs::Plan { runs: args.runs, first: args.seed, jobs: args.jobs };
+    let mut checks = validate::load(&args.topics, &args.set, catalog, crate::trials::ALL)?;
+    checks.retain(|check| args.all || !args.topics.is_empty() || check.is_in_suite);
+    let options = options::runner(args.jobs, Watch::QUIET.check_budget);
+    let config = Config { runs: args.runs, first_seed: args.seed, reproduce, options };
     let mut verdicts: Vec<Verdict> = Vec::new();
-    runs::each(&checks, &plan, |check, found| {
-        let verdict = judge::judge(check, found, &plan);
+    validate::run(&checks, &config, &mut |check, verdict| {
         if !args.json {
             say::out(&table::text(&verdict))?;
         }
@@ -79,38 +77,14 @@ pub(super) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     Ok(if all_hold { Exit::Held } else { Exit::Violated })
 }
 
-/// Reads the files that are meant, each once.
-fn checks(catalog: &[Entry], args: &Args) -> Result<Vec<Check>, Failure> {
-    let mut files: Vec<String> = Vec::new();
-    if args.topics.is_empty() {
-        files.extend(library::CHECKS.iter().map(|check| check.name.to_owned()));
-    }
-    for name in &args.topics {
-        let meant = validation::find(name);
-        if meant.is_empty() {
-            return Err(unknown(name));
-        }
-        files.extend(meant.into_iter().filter(|file| !files.contains(file)).collect::<Vec<_>>());
-    }
-    let mut checks = Vec::new();
-    for file in files {
-        let check = validation::check_with(&file, &args.set, catalog, crate::trials::ALL)
-            .map_err(|report| Failure::Diagnosed(report.render(true)))?;
-        if args.all || !args.topics.is_empty() || check.is_in_suite {
-            checks.push(check);
-        }
-    }
-    Ok(checks)
-}
-
-fn unknown(name: &str) -> Failure {
-    let known = library::CHECKS.iter().filter_map(|check| check.name.split('/').nth(1));
-    let mut topics: Vec<&str> = known.collect();
-    topics.dedup();
-    let near = rehearsal_scenarios::nearest(name, topics.iter().copied());
-    let help = match near {
-        Some(near) => format!("did you mean `{near}`?"),
-        None => format!("there are checks about {}", topics.join(", ")),
+fn reproduce(request: &Request<'_>, head: &Head) -> String {
+    let scenario = options::Scenario {
+        source: request.source.to_owned(),
+        set: request.set.to_vec(),
+        bug: request.bug.to_vec(),
+        matrix: request.matrix.to_vec(),
+        point: request.point,
+        check_budget: Watch::QUIET.check_budget,
     };
-    Failure::said(format!("no topic and no check is called `{}`", say::clean(name)), help)
+    scenario.reproduce(head)
 }

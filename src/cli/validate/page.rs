@@ -5,12 +5,11 @@
 
 use std::path::Path;
 
+use rehearsal_experiments::validate::{Row, Verdict, figure};
 use rehearsal_reports::agreement::{self, Agreement, Expected, Measured};
 use rehearsal_reports::distribution::{self, Distribution, Shares};
 use rehearsal_scenarios::validation::{Check, Formula, Plot};
 
-use super::judge::{Row, Verdict};
-use super::table::figure;
 use crate::cli::print::grouped;
 use crate::cli::{Failure, results};
 
@@ -25,7 +24,7 @@ pub(super) fn write(folder: &Path, check: &Check, verdict: &Verdict) -> Result<(
     let pictures = folder.join(PICTURES);
     std::fs::create_dir_all(&pictures).map_err(|error| {
         let place = results::shown(&pictures);
-        Failure::said(format!("can not make {place}: {error}"), "choose another folder with --out")
+        Failure::new(format!("can not make {place}: {error}"), "choose another folder with --out")
     })?;
     let (topic, name) = (&check.topic, &check.name);
     let mut text = chapter(check, verdict);

@@ -1,58 +1,11 @@
 //! What came of the checks, as a table for people and as JSON.
 
-use rehearsal_sim::time::Span;
+use rehearsal_experiments::table::table;
+use rehearsal_experiments::validate::{Failed, PointVerdict, Row, Verdict};
 use serde::Serialize;
 
-use super::judge::{Failed, Judged, Row, Verdict};
 use crate::cli::print::{self, BOLD, DIM, PLAIN, RED, counted, grouped};
 use crate::cli::say::clean;
-
-/// Measured numbers carry so many significant digits.
-const DIGITS: i32 = 4;
-
-/// A number for people: four significant digits, whole numbers whole, times with their unit.
-pub(super) fn figure(number: f64, is_span: bool) -> String {
-    if !number.is_finite() {
-        return number.to_string();
-    }
-    if is_span {
-        return span(number);
-    }
-    let is_whole = number.fract() == 0.0 && number.abs() < 1e15;
-    if is_whole {
-        return format!("{number:.0}");
-    }
-    let size = number.abs().log10().floor();
-    #[allow(clippy::cast_possible_truncation, reason = "an exponent")]
-    let decimals = (DIGITS - 1 - size as i32).clamp(0, 12);
-    let text = format!("{number:.*}", usize::try_from(decimals).unwrap_or(0));
-    if text.contains('.') {
-        text.trim_end_matches('0').trim_end_matches('.').to_owned()
-    } else {
-        text
-    }
-}
-
-/// A time, rounded to four digits unless it is exact to the nanosecond.
-#[allow(clippy::cast_sign_loss, clippy::cast_possible_truncation, reason = "a size in nanoseconds")]
-fn span(number: f64) -> String {
-    let sign = if number < 0.0 { "-" } else { "" };
-    let size = number.abs();
-    let step = 10_f64.powf((size.max(1.0).log10().floor() - f64::from(DIGITS - 1)).max(0.0));
-    let exact = Span(size.round() as u64).to_string();
-    // Round numbers are shown as they are: 10ms, 2.5s.
-    let text = if exact.len() <= 7 {
-        exact
-    } else {
-        Span(((size / step).round() * step) as u64).to_string()
-    };
-    format!("{sign}{text}")
-}
-
-/// A share of one in per cent.
-pub(super) fn share(share: f64) -> String {
-    format!("{} %", figure((share * 1e6).round() / 1e4, false))
-}
 
 /// What `--json` prints.
 #[derive(Serialize)]
@@ -123,11 +76,11 @@ fn rows(verdict: &Verdict) -> String {
     }
     let mut left = vec![true; lines[0].len()];
     left.last_mut().into_iter().for_each(|runs| *runs = false);
-    crate::cli::variants::table(&left, &lines)
+    table(&left, &lines)
 }
 
 /// Why points do not hold.
-fn failures(points: &[Judged]) -> String {
+fn failures(points: &[PointVerdict]) -> String {
     let mut text = String::new();
     for point in points {
         let place =
@@ -142,20 +95,4 @@ fn failures(points: &[Judged]) -> String {
         }
     }
     text
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn figures_read_easily() {
-        for (number, text) in
-            [(0.0, "0"), (4.0, "4"), (4.389_76, "4.39"), (0.052_3, "0.0523"), (12_345.678, "12346")]
-        {
-            assert_eq!(figure(number, false), text);
-        }
-        assert_eq!([12_345_678.9, 10_000_000.0].map(|ns| figure(ns, true)), ["12.35ms", "10ms"]);
-        assert_eq!([0.05, 0.001].map(share), ["5 %", "0.1 %"]);
-    }
 }

@@ -5,15 +5,15 @@ use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
+use rehearsal_experiments::compare::{Arrivals, default_seeds};
+use rehearsal_experiments::table::table;
 use rehearsal_reports::comparison::{Axis, Comparison, Measure, Theory, Variant, measure};
 use rehearsal_scenarios::validation::Formula;
 use rehearsal_scenarios::{Loaded, Variants};
 use serde::Serialize;
 use serde_json::Value;
 
-use super::{
-    Arrivals, Candidate, Told, cut_short, exit, failures, key, run_all, shown, table, tell, verdict,
-};
+use super::{Candidate, Told, cut_short, exit, failures, key, run_all, shown, tell, verdict};
 use crate::cli::print::{self, BOLD, DIM, PLAIN};
 use crate::cli::results::Shelf;
 use crate::cli::{Exit, Failure, options, say};
@@ -97,7 +97,8 @@ pub(crate) fn compare(asked: &Asked<'_>, variants: Variants) -> Result<Compared,
     let arrivals = Arrivals::of(&points);
     let candidates: Vec<Candidate> =
         points.into_iter().map(|loaded| candidate(asked, &axes, loaded)).collect();
-    let variants = run_all(&candidates, &seeds, asked.jobs)?;
+    let variants =
+        run_all(&candidates, &seeds, options::runner(asked.jobs, asked.scenario.check_budget))?;
     let differ = (!arrivals.same).then(|| arrivals.sentence("every point"));
     let warnings = differ.into_iter().chain(cut_short(&candidates, &variants)).collect();
     let comparison = Comparison {
@@ -114,12 +115,6 @@ pub(crate) fn compare(asked: &Asked<'_>, variants: Variants) -> Result<Compared,
         command: asked.scenario.again(&seeds),
     };
     Ok(Compared { comparison, candidates, seeds, arrivals, axes })
-}
-
-/// So many seeds from one on, as far as there are seeds.
-pub(crate) fn default_seeds(first: u64, count: u64) -> Range<u64> {
-    let first = first.min(u64::MAX - count);
-    first..first + count
 }
 
 fn candidate(asked: &Asked<'_>, axes: &[rehearsal_scenarios::Axis], loaded: Loaded) -> Candidate {

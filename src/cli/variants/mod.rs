@@ -1,31 +1,25 @@
-//! Several variants of a scenario with the same seeds, on all cores: the points of a matrix, or two
-//! candidates. Results come in the order of the variants and seeds, whichever thread was first.
+//! The output shared by matrix runs and `compare`: report data, JSON and terminal text.
 
-mod arrivals;
+pub(crate) mod differences;
 pub(crate) mod matrix;
-pub(crate) mod paired;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::Range;
 
-use rayon::prelude::*;
+use rehearsal_experiments::compare;
+use rehearsal_experiments::runner::Options;
+use rehearsal_experiments::violations::reasons;
 use rehearsal_reports::comparison::{
     Comparison, Course, Failure as Broken, MEASURES, Spread, Unit, Variant, comparison as page,
 };
 use rehearsal_scenarios::Loaded;
-use rehearsal_sim::plan::Watch;
 use rehearsal_sim::record::{Head, Judgement, Record};
 use rehearsal_sim::simulation::Digest;
 use serde::Serialize;
 
-use super::print::{self, BOLD, PLAIN};
 use super::results::{self, Shelf};
-use super::{Exit, Failure, exec, options, progress, say};
+use super::{Exit, Failure, options, print, say};
 
-pub(crate) use arrivals::Arrivals;
-
-/// More runs than this do not fit on one page, or into memory.
-const MOST_RUNS: u64 = 100_000;
 /// Of so many runs the course over time is kept, to be drawn.
 const MOST_COURSES: u64 = 2_000;
 /// More seeds than this make no better band.
@@ -58,47 +52,20 @@ struct Kept {
 pub(crate) fn run_all(
     candidates: &[Candidate],
     seeds: &Range<u64>,
-    jobs: Option<u16>,
+    options: Options,
 ) -> Result<Vec<Variant>, Failure> {
-    let count = seeds.end - seeds.start;
-    let runs = count.checked_mul(candidates.len() as u64).filter(|runs| *runs <= MOST_RUNS);
-    let Some(runs) = runs else {
-        return Err(Failure::said(
-            format!(
-                "{count} seeds of {} variants are too many for one page, which takes {MOST_RUNS} \
-                 runs",
-                candidates.len()
-            ),
-            "use fewer seeds, or `sweep` one variant at a time",
-        ));
-    };
-    let jobs = jobs.map_or(0, usize::from);
-    let pool = rayon::ThreadPoolBuilder::new().num_threads(jobs).build().map_err(|error| {
-        Failure::said(format!("can not start {jobs} threads: {error}"), "try a smaller --jobs")
-    })?;
-    let drawn = (MOST_COURSES / candidates.len() as u64).clamp(1, MOST_DRAWN);
-    let bar = progress::runs(runs);
-    let one = |run: u64| {
-        let candidate = &candidates[usize::try_from(run / count).expect("few candidates")];
-        let place = run % count;
-        let watch = Watch { check_budget: candidate.scenario.check_budget, ..Watch::QUIET };
-        let (loaded, seed) = (&candidate.loaded, seeds.start + place);
-        let record = exec::run(&loaded.entry, &*exec::plan(loaded, seed)?, seed, &watch)?;
-        bar.inc(1);
+    let plotted = (MOST_COURSES / candidates.len() as u64).clamp(1, MOST_DRAWN);
+    let extract = |record: Record| {
         let is_whole = record.head.virtual_ns >= record.duration_ns;
-        let course = (place < drawn && is_whole).then(|| Course::of(&record));
-        let Record { head, .. } = record;
-        Ok(Kept { head, course })
+        let is_plotted = record.head.seed - seeds.start < plotted && is_whole;
+        Kept { course: is_plotted.then(|| Course::of(&record)), head: record.head }
     };
-    let kept: Result<Vec<Kept>, Failure> =
-        pool.install(|| (0..runs).into_par_iter().map(one).collect());
-    bar.finish_and_clear();
-    let mut kept = kept?.into_iter();
-    let count = usize::try_from(count).expect("few seeds");
-    Ok(candidates.iter().map(|one| variant(one, kept.by_ref().take(count))).collect())
+    let loaded: Vec<&Loaded> = candidates.iter().map(|candidate| &candidate.loaded).collect();
+    let runs = compare::run(&loaded, seeds, options, extract)?;
+    Ok(candidates.iter().zip(runs).map(|(candidate, kept)| variant(candidate, kept)).collect())
 }
 
-fn variant(candidate: &Candidate, kept: impl Iterator<Item = Kept>) -> Variant {
+fn variant(candidate: &Candidate, kept: Vec<Kept>) -> Variant {
     let (mut heads, mut courses) = (Vec::new(), Vec::new());
     for Kept { head, course } in kept {
         heads.push(head);
@@ -125,10 +92,7 @@ fn variant(candidate: &Candidate, kept: impl Iterator<Item = Kept>) -> Variant {
 
 /// Why a run did not pass, in a line.
 fn told(head: &Head) -> String {
-    let violations = head.violations.iter().map(|one| format!("{}: {}", one.property, one.message));
-    let unjudged = head.expectations.iter().filter(|one| one.holds.is_none());
-    let unjudged = unjudged.map(|one| format!("{}: {}", one.expect, one.measured));
-    let all: Vec<String> = violations.chain(unjudged).collect();
+    let all: Vec<String> = reasons(head).collect();
     match all.as_slice() {
         [] => String::new(),
         [only] => only.clone(),
@@ -229,8 +193,7 @@ impl Told {
 
 /// The median of each metric.
 fn medians(variant: &Variant) -> BTreeMap<String, i64> {
-    let all = variant.heads.iter().flat_map(|head| head.metrics.keys());
-    let names: BTreeSet<&str> = all.map(AsRef::as_ref).collect();
+    let names = compare::metric_names(&variant.heads);
     let median = |name: &str| Some((name.to_owned(), variant.median(name)?));
     names.into_iter().filter_map(median).collect()
 }
@@ -286,24 +249,6 @@ fn whole(size: f64) -> u64 {
     size.round() as u64
 }
 
-/// Columns that are as wide as they must be; of each, whether it stands to the left.
-pub(crate) fn table(left: &[bool], rows: &[Vec<String>]) -> String {
-    let width =
-        |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
-    let widths: Vec<usize> = (0..left.len()).map(width).collect();
-    let mut text = String::new();
-    for (at, row) in rows.iter().enumerate() {
-        let cells = row.iter().zip(&widths).zip(left).map(|((cell, width), left)| match left {
-            true => format!("{cell:<width$}"),
-            false => format!("{cell:>width$}"),
-        });
-        let line = cells.collect::<Vec<_>>().join("  ");
-        let line = line.trim_end();
-        text += &if at == 0 { format!("{BOLD}{line}{PLAIN}\n") } else { format!("{line}\n") };
-    }
-    text
-}
-
 /// What has to be borne in mind where violations ended runs early.
 pub(crate) fn cut_short(candidates: &[Candidate], variants: &[Variant]) -> Option<String> {
     let runs = candidates.iter().zip(variants).flat_map(|(candidate, variant)| {
@@ -354,12 +299,5 @@ mod tests {
         assert_eq!(shown(Unit::Count, 12_345.0), "12 345");
         assert_eq!(shown(Unit::Count, 0.0), "0");
         assert_eq!(shown(Unit::Count, -0.001), "0");
-    }
-
-    #[test]
-    fn columns_line_up() {
-        let rows = [["a", "1"], ["long", "100"]].map(|row| row.map(str::to_owned).to_vec());
-        let text = anstream::adapter::strip_str(&table(&[true, false], &rows)).to_string();
-        assert_eq!(text, "a       1\nlong  100\n");
     }
 }

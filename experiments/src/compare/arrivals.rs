@@ -1,0 +1,98 @@
+//! Whether variants receive the same calls for a seed, at the same times and on the same clients.
+//!
+//! The workload has its own random streams, so only its settings and the set of clients affect arrivals.
+
+use rehearsal_scenarios::Loaded;
+use rehearsal_sim::plan::{Load, Workload};
+use rehearsal_sim::time::SimTime;
+use serde::Serialize;
+
+/// What is known of the arrivals of several variants.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Arrivals {
+    /// Whether the calls of a seed are the same in every variant.
+    pub same: bool,
+    /// What makes them differ, a few words each.
+    pub because: Vec<&'static str>,
+}
+
+impl Arrivals {
+    /// Compares what the plans say about their workloads.
+    pub fn of<'a>(variants: impl IntoIterator<Item = &'a Loaded>) -> Arrivals {
+        let mut variants = variants.into_iter();
+        let mut because = Vec::new();
+        if let Some(first) = variants.next() {
+            let waits = |loaded: &Loaded| {
+                let load = loaded.plan.workload.as_ref().map(|workload| &workload.load);
+                matches!(load, Some(Load::Closed { .. }))
+            };
+            if waits(first) {
+                because.push("users wait for answers before they call again");
+            }
+            for other in variants {
+                for reason in reasons(first, other) {
+                    if !because.contains(&reason) {
+                        because.push(reason);
+                    }
+                }
+            }
+        }
+        Arrivals { same: because.is_empty(), because }
+    }
+
+    /// A sentence for readers; `all` is what was compared, `every point`.
+    pub fn sentence(&self, all: &str) -> String {
+        if self.same {
+            return format!(
+                "The same arrivals: for a seed, {all} took the same operations with the same keys, \
+                 at the same times, on the same clients."
+            );
+        }
+        format!(
+            "The arrivals are not the same: {}. So chance has a larger part in every difference \
+             than it would have with the same arrivals.",
+            self.because.join("; ")
+        )
+    }
+}
+
+fn reasons(a: &Loaded, b: &Loaded) -> Vec<&'static str> {
+    let mut reasons = Vec::new();
+    if a.entry.operations != b.entry.operations {
+        reasons.push("the protocols have different operations");
+    }
+    if callable(a) != callable(b) {
+        reasons.push("other nodes take the calls");
+    }
+    match (&a.plan.workload, &b.plan.workload) {
+        (None, None) => {}
+        (Some(one), Some(other)) => {
+            if one.load != other.load {
+                reasons.push("the load is another");
+            }
+            if one.keys != other.keys {
+                reasons.push("the keys are drawn from another law");
+            }
+            if one.mix != other.mix {
+                reasons.push("the mix of operations is another");
+            }
+            if (one.start, end(one, a)) != (other.start, end(other, b)) {
+                reasons.push("operations are called in another part of the run");
+            }
+        }
+        _ => reasons.push("only some have a workload"),
+    }
+    reasons
+}
+
+/// The names of the nodes that take calls, in turn.
+fn callable(loaded: &Loaded) -> Vec<&str> {
+    let roles = (loaded.entry.roles)();
+    let nodes = loaded.plan.nodes.iter().filter(|node| roles[node.role].takes_calls);
+    nodes.map(|node| node.name.as_str()).collect()
+}
+
+fn end(workload: &Workload, loaded: &Loaded) -> SimTime {
+    let end = SimTime(loaded.plan.duration.0);
+    workload.stop.map_or(end, |stop| stop.min(end))
+}

@@ -1,0 +1,197 @@
+//! The determinism check: repeats a run and reports the first divergence.
+
+use std::iter;
+use std::panic::resume_unwind;
+use std::thread;
+
+use rehearsal_scenarios::Loaded;
+use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::check::Explanation;
+use rehearsal_sim::divergence::{Divergence, Side};
+use rehearsal_sim::plan::{Plan, Watch};
+use rehearsal_sim::record::{Judgement, Record, RowKind, TraceRow, Violation, ViolationKind};
+
+use crate::error::Failure;
+use crate::progress::{Start, Task};
+use crate::text::clean;
+use crate::{exec, violations};
+
+/// Sweeps and property tests repeat one seed in this many.
+pub const REPEAT: u64 = 20;
+/// Number of trace rows compared for a repeated seed.
+pub(crate) const REPEAT_ROWS: usize = 100_000;
+/// The stack of a second run in bytes: no less than a program's own, where the first may have run.
+const STACK: usize = 16 << 20;
+/// Rows of each side that are shown.
+const ROWS: usize = 5;
+/// The longest row that is shown whole.
+const LONG: usize = 160;
+/// What is shown of a long row before the first letter that differs.
+const LEAD: usize = 60;
+
+/// Runs code on a new thread, which exposes any dependence on thread ids, thread-locals or addresses.
+pub(crate) fn on_new_thread<R: Send>(code: impl FnOnce() -> R + Send) -> R {
+    let result = thread::scope(|scope| {
+        let thread = thread::Builder::new().stack_size(STACK);
+        thread.spawn_scoped(scope, code).expect("one more thread starts").join()
+    });
+    result.unwrap_or_else(|panic| resume_unwind(panic))
+}
+
+/// Runs a plan with a seed again, on a thread of its own.
+pub(crate) fn again(
+    entry: &Entry,
+    plan: &Plan,
+    seed: u64,
+    watch: &Watch,
+) -> Result<Record, Failure> {
+    on_new_thread(|| exec::run(entry, plan, seed, watch))
+}
+
+/// Runs the plan of a record twice more, in lockstep on a thread of its own, and adds a violation
+/// to the record when any two of the three runs differ.
+pub fn check(
+    loaded: &Loaded,
+    record: &mut Record,
+    watch: &Watch,
+    progress: Start,
+) -> Result<(), Failure> {
+    let (entry, seed) = (&loaded.entry, record.head.seed);
+    let plan = exec::plan(loaded, seed)?;
+    let result = on_new_thread(|| {
+        let _indicator = progress(Task::Simulation(&plan));
+        exec::lockstep(entry, &plan, seed, watch)
+    });
+    let repeat = match result? {
+        Ok(repeat) => repeat,
+        Err(divergence) => {
+            add(record, &divergence, "");
+            return Ok(());
+        }
+    };
+    if let Some(divergence) = Divergence::between(record, &repeat) {
+        let digests = match (&record.head.digest, &repeat.head.digest) {
+            (one, other) if one == other => format!("the digest of all three is {one}"),
+            (one, other) => format!("their digest is {other}, this one's {one}"),
+        };
+        let and = format!(
+            "; two later runs in lockstep on another thread agree with each other, not with this \
+             one ({digests}): a thread, or something that outlives a run, is seen by the protocol"
+        );
+        add(record, &divergence, &and);
+    }
+    Ok(())
+}
+
+/// Adds a violation when a second run of the same seed was different. Where both were traced, every
+/// row is compared, and so the contents of every message, event and reply.
+pub fn compare(record: &mut Record, again: &Record) {
+    if let Some(divergence) = Divergence::between(record, again) {
+        add(record, &divergence, "");
+    }
+}
+
+/// Makes a divergence a violation of the record.
+fn add(record: &mut Record, divergence: &Divergence, and: &str) {
+    let names: Vec<&str> = record.nodes.iter().map(|node| node.name.as_str()).collect();
+    let name = |node: u32| names.get(node as usize).map_or("?", |name| *name);
+    let nodes: Vec<String> = divergence.node.iter().map(|node| name(*node).to_owned()).collect();
+    let row = |row: &TraceRow| {
+        let node = row.node.map_or("-", name);
+        // Where rows are compared, what arrives is told with its contents.
+        let contents = if row.kind == RowKind::Deliver { clean(&row.text) } else { String::new() };
+        format!("{}  {node:<3}  {} {contents}", exact(row.at_ns), violations::cell(row))
+            .trim_end()
+            .to_owned()
+    };
+    let sides = [&divergence.first, &divergence.second].map(|side| describe(side, row));
+    let [first, second] = apart(sides);
+    let at = exact(divergence.at_ns);
+    let place = nodes.first().map_or_else(String::new, |node| format!(" on {node}"));
+    let event = match divergence.event {
+        None => String::new(),
+        Some(0) => "in booting, before the first event, ".to_owned(),
+        Some(event) => format!("in event {event} "),
+    };
+    let says = |side: &[String]| side.first().cloned().unwrap_or_default();
+    let message = format!(
+        "two runs of seed {} differ {event}at {at}{place}: one says \"{}\", the other \"{}\"{and}",
+        record.head.seed,
+        says(&first),
+        says(&second)
+    );
+    let both = divergence.common.iter().map(|common| shorten(&row(common), 0));
+    let details = iter::empty()
+        .chain(both.map(|line| format!("both:   {line}")))
+        .chain(first.iter().map(|line| format!("first:  {line}")))
+        .chain(second.iter().map(|line| format!("second: {line}")));
+    record.head.violations.push(Violation {
+        property: "deterministic".to_owned(),
+        kind: ViolationKind::Nondeterminism,
+        at_ns: divergence.at_ns,
+        nodes,
+        explanation: Some(Explanation {
+            sentence: message.clone(),
+            at_ns: divergence.at_ns,
+            details: details.collect(),
+            ..Explanation::default()
+        }),
+        message,
+        citation: "the laws of determinism, docs/determinism.md".to_owned(),
+    });
+    record.head.verdict = Judgement::Fail;
+}
+
+/// An instant to the nanosecond: one may be all the difference there is.
+fn exact(at_ns: u64) -> String {
+    format!("{}.{:09}s", at_ns / 1_000_000_000, at_ns % 1_000_000_000)
+}
+
+/// What one side did, a line each.
+fn describe(side: &Side, row: impl Fn(&TraceRow) -> String) -> Vec<String> {
+    let fact = Some(side.fact.clone()).filter(|fact| !fact.is_empty());
+    let more = side.rows.len().saturating_sub(ROWS);
+    let more = (more > 0).then(|| format!("... and {more} more"));
+    fact.into_iter().chain(side.rows.iter().take(ROWS).map(row)).chain(more).collect()
+}
+
+/// Shortens the lines of both sides so that the first letter that differs can be seen.
+fn apart([first, second]: [Vec<String>; 2]) -> [Vec<String>; 2] {
+    let same = |at: usize| {
+        let pair = first.get(at).zip(second.get(at));
+        pair.map_or(0, |(a, b)| a.chars().zip(b.chars()).take_while(|(a, b)| a == b).count())
+    };
+    let from: Vec<usize> = (0..first.len().max(second.len())).map(same).collect();
+    [&first, &second].map(|side| {
+        side.iter()
+            .zip(&from)
+            .map(|(line, same)| shorten(line, same.saturating_sub(LEAD)))
+            .collect()
+    })
+}
+
+/// Cuts a long line to its part from a letter on, saying so.
+fn shorten(line: &str, from: usize) -> String {
+    let count = line.chars().count();
+    if count <= LONG {
+        return line.to_owned();
+    }
+    let from = from.min(count - LONG);
+    let part: String = line.chars().skip(from).take(LONG).collect();
+    let (before, behind) = (from > 0, from + LONG < count);
+    format!("{}{part}{}", if before { "…" } else { "" }, if behind { "…" } else { "" })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_rows_are_cut_where_they_differ() {
+        let row = |letter: char| format!("{}{letter}{}", "a".repeat(300), "b".repeat(300));
+        let [first, second] = apart([vec![row('x')], vec![row('y')]]);
+        assert!(first[0].contains("axb") && second[0].contains("ayb"), "{first:?} {second:?}");
+        assert!(first[0].starts_with('…') && first[0].ends_with('…'));
+        assert_eq!(shorten("short", 3), "short");
+    }
+}

@@ -1,0 +1,98 @@
+//! Runs one plan on the current thread.
+//!
+//! The engine records a panic of the protocol as a violation. Any other panic is a bug in rehearsal.
+
+use std::borrow::Cow;
+use std::cell::RefCell;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Once;
+
+use rehearsal_scenarios::{Drawn, Loaded, Report};
+use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::divergence::Divergence;
+use rehearsal_sim::plan::{Plan, Watch};
+use rehearsal_sim::record::Record;
+
+use crate::error::Failure;
+
+thread_local! {
+    /// The last panic of this thread, kept by the hook instead of being printed: most panics are
+    /// those of a protocol under test and end up in the record.
+    static LAST_PANIC: RefCell<Option<Panic>> = const { RefCell::new(None) };
+}
+
+/// The location and message of a panic.
+#[derive(Clone, Debug)]
+pub struct Panic {
+    /// The line of code: `src/lock.rs:52:17`.
+    pub place: String,
+    message: String,
+}
+
+/// Installs a hook that records panics without printing them.
+pub fn install_panic_hook() {
+    static INSTALLED: Once = Once::new();
+    INSTALLED.call_once(|| {
+        std::panic::set_hook(Box::new(|info| {
+            let place = info.location().map_or_else(String::new, ToString::to_string);
+            LAST_PANIC.set(Some(Panic { place, message: info.to_string() }));
+        }));
+    });
+}
+
+/// The last panic of this thread.
+pub fn last_panic() -> Option<Panic> {
+    LAST_PANIC.take()
+}
+
+/// The plan for a seed: the scenario's own, or the one that its swarm generates.
+pub fn plan(loaded: &Loaded, seed: u64) -> Result<Cow<'_, Plan>, Failure> {
+    loaded.plan_for(seed).map_err(|report| invalid_swarm(seed, &report))
+}
+
+/// The scenario that the swarm generates for a seed; `None` without a swarm.
+pub fn drawn(loaded: &Loaded, seed: u64) -> Result<Option<Drawn>, Failure> {
+    loaded.drawn(seed).transpose().map_err(|report| invalid_swarm(seed, &report))
+}
+
+/// A generated plan is invalid only if it conflicts with the settings of the scenario.
+fn invalid_swarm(seed: u64, report: &Report) -> Failure {
+    let text = report.render(true);
+    Failure::Diagnosed(format!(
+        "{}\n(in what the swarm draws for seed {seed}; with swarm.limits=false it draws no limits of the protocol)",
+        text.trim_end()
+    ))
+}
+
+/// Runs a plan with a seed.
+pub fn run(entry: &Entry, plan: &Plan, seed: u64, watch: &Watch) -> Result<Record, Failure> {
+    caught(plan, seed, || (entry.run)(plan, seed, watch))
+}
+
+/// Runs a plan with a seed twice at once; the inner error is where the two differ.
+pub(crate) fn lockstep(
+    entry: &Entry,
+    plan: &Plan,
+    seed: u64,
+    watch: &Watch,
+) -> Result<Result<Record, Box<Divergence>>, Failure> {
+    caught(plan, seed, || (entry.twins)(plan, seed, watch))
+}
+
+/// The engine catches panics of the protocol, so any that arrives here is a bug in rehearsal.
+fn caught<R>(plan: &Plan, seed: u64, run: impl FnOnce() -> R) -> Result<R, Failure> {
+    catch_unwind(AssertUnwindSafe(run)).map_err(|_| {
+        let message = own_panic();
+        Failure::OwnPanic(format!("{message}\n(while running {} with seed {seed})", plan.scenario))
+    })
+}
+
+/// The message of this thread's last panic.
+fn own_panic() -> String {
+    last_panic().map_or_else(|| "a panic without a message".to_owned(), |panic| panic.message)
+}
+
+/// Converts a panic into [`Failure::OwnPanic`].
+pub fn catch_panic<T>(work: impl FnOnce() -> Result<T, Failure>) -> Result<T, Failure> {
+    catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|_| Err(Failure::OwnPanic(own_panic())))
+}

@@ -1,0 +1,136 @@
+//! Runs a scenario with a planted bug over a range of seeds and counts the detections.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use rehearsal_scenarios::Loaded;
+use rehearsal_sim::record::{Judgement, ViolationKind};
+
+use crate::error::Failure;
+use crate::exec;
+use crate::progress::Task;
+use crate::runner::{Event, Options, Runner};
+use crate::statistics::{Ratio, Split};
+
+/// The result of one seed.
+struct Row {
+    /// The properties that it broke; empty where it found nothing.
+    broke: Vec<(String, ViolationKind)>,
+    inconclusive: bool,
+    /// How often the planted decision was taken.
+    evaluations: u64,
+    /// The enabled fault families, if each was chosen independently.
+    families: Option<Vec<&'static str>>,
+}
+
+/// Counts over all seeds.
+#[derive(Debug, Default)]
+pub(super) struct Tally {
+    /// How many seeds ran.
+    pub(super) seeds: u64,
+    /// The seeds that found it, in order.
+    pub(super) found: Vec<u64>,
+    pub(super) inconclusive: u64,
+    pub(super) evaluations: u64,
+    /// In how many seeds the planted decision was taken at all.
+    pub(super) reached: u64,
+    /// By property: its kind, and how many seeds broke it.
+    pub(super) caught_by: BTreeMap<String, (ViolationKind, u64)>,
+    /// By family.
+    splits: BTreeMap<&'static str, (u64, u64)>,
+    /// Runs whose fault families were enabled independently, and how many of them found the bug.
+    coins: (u64, u64),
+}
+
+impl Row {
+    fn run(loaded: &Loaded, seed: u64, options: Options) -> Result<Row, Failure> {
+        let drawn = exec::drawn(loaded, seed)?;
+        let plan = drawn.as_ref().map_or(&loaded.plan, |drawn| &drawn.plan);
+        let head = exec::run(&loaded.entry, plan, seed, &options.watch())?.head;
+        let found = head.violations.iter().filter(|one| one.kind != ViolationKind::Expectation);
+        let by_coins = |profile: &str| ["swarm", "points"].contains(&profile);
+        let evaluations = head.metrics.get("bug_evaluations").copied().unwrap_or(0);
+        Ok(Row {
+            broke: found.map(|one| (one.property.clone(), one.kind)).collect(),
+            inconclusive: head.verdict == Judgement::Inconclusive,
+            evaluations: u64::try_from(evaluations).unwrap_or(0),
+            families: drawn.filter(|drawn| by_coins(drawn.profile)).map(|drawn| drawn.families),
+        })
+    }
+}
+
+impl Tally {
+    /// Runs more seeds and adds their results. `until_found` stops at the lowest that finds the bug.
+    pub(super) fn run(
+        &mut self,
+        loaded: &Loaded,
+        seeds: Range<u64>,
+        until_found: bool,
+        options: Options,
+    ) -> Result<(), Failure> {
+        let total = seeds.end - seeds.start;
+        let mut indicator = (options.progress)(Task::Seeds { total, known: 0, failed: 0 });
+        let handle = |event: Event<'_, Row>| {
+            match event {
+                Event::Finished(row) => {
+                    indicator.finished(!row.broke.is_empty());
+                    indicator.refresh();
+                }
+                Event::Next(seed, row) => self.take(seed, row),
+                Event::Tick => {}
+            }
+            Ok(())
+        };
+        let is_last = |row: &Row| until_found && !row.broke.is_empty();
+        Runner::new(seeds, options.jobs).run(
+            |seed| Row::run(loaded, seed, options),
+            is_last,
+            handle,
+        )
+    }
+
+    fn take(&mut self, seed: u64, row: Row) {
+        let found = u64::from(!row.broke.is_empty());
+        self.seeds += 1;
+        self.inconclusive += u64::from(row.inconclusive);
+        self.evaluations = self.evaluations.saturating_add(row.evaluations);
+        self.reached += u64::from(row.evaluations > 0);
+        if found == 1 {
+            self.found.push(seed);
+        }
+        let broke: BTreeMap<String, ViolationKind> = row.broke.into_iter().collect();
+        for (property, kind) in broke {
+            self.caught_by.entry(property).or_insert((kind, 0)).1 += 1;
+        }
+        if let Some(families) = row.families {
+            self.coins.0 += 1;
+            self.coins.1 += found;
+            for family in families {
+                let (on, found_on) = self.splits.entry(family).or_default();
+                *on += 1;
+                *found_on += found;
+            }
+        }
+    }
+
+    /// The property that most seeds broke, with its kind.
+    pub(super) fn property(&self) -> Option<(&str, ViolationKind)> {
+        let most = self.caught_by.iter().rev().max_by_key(|(_, (_, seeds))| *seeds)?;
+        Some((most.0, most.1.0))
+    }
+
+    /// The families of faults with which the bug is found more, or less, often than without; the
+    /// strongest first.
+    pub(super) fn ratios(&self) -> Vec<Ratio> {
+        let (days, found) = self.coins;
+        let ratio = |(family, (on, found_on)): (&&'static str, &(u64, u64))| {
+            let (off, found_off) = (days - on, found - found_on);
+            Ratio::of(family, Split { on: *on, found_on: *found_on, off, found_off })
+        };
+        let mut ratios: Vec<Ratio> = self.splits.iter().filter_map(ratio).collect();
+        ratios.retain(|ratio| ratio.is_trigger() || ratio.is_suppressor());
+        let strength = |ratio: &Ratio| ratio.ratio.max(0.01).ln().abs();
+        ratios.sort_by(|a, b| strength(b).total_cmp(&strength(a)).then(a.family.cmp(b.family)));
+        ratios
+    }
+}

@@ -1,0 +1,186 @@
+//! Hunts planted bugs: which property catches each, how often, and which faults make it more likely.
+
+mod campaign;
+mod row;
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use rehearsal_scenarios::shrink::Budget;
+use rehearsal_scenarios::{Loaded, Request, load, nearest};
+use rehearsal_sim::bug::BugInfo;
+use rehearsal_sim::catalog::Entry;
+
+use self::campaign::Tally;
+use crate::error::Failure;
+use crate::runner::Options;
+use crate::shrinker::Shrinker;
+use crate::statistics::{Ratio, Share};
+use crate::text::clean;
+
+pub use row::{Outcome, Row, Shortest};
+
+/// The settings of a hunt.
+pub struct Config {
+    pub seeds: Range<u64>,
+    /// If no seed finds the bug, continue up to this seed or the first detection.
+    pub rare: Option<u64>,
+    /// Stop at the lowest seed that finds the bug.
+    pub until_found: bool,
+    /// Shrink the first failing seed.
+    pub shrink: bool,
+    pub options: Options,
+}
+
+/// A planted bug and the scenario to hunt it with.
+pub struct Target {
+    entry: Entry,
+    bug: BugInfo,
+    scenario: String,
+}
+
+/// Checks that the hunt detects failures at all. `canary` must violate `property` with every seed.
+pub fn check_canary(canary: &Loaded, property: &str, options: Options) -> Result<(), Failure> {
+    let seeds = 0..4;
+    let mut tally = Tally::default();
+    tally.run(canary, seeds.clone(), false, Options { jobs: Some(1), ..options })?;
+    let caught_by = tally.property().map(|(property, _)| property);
+    if tally.found.len() as u64 == seeds.end && caught_by == Some(property) {
+        return Ok(());
+    }
+    Err(Failure::OwnPanic(format!(
+        "the canary fails with every seed, and the hunt found it with {} of {}: what fails is not \
+         reported",
+        tally.found.len(),
+        seeds.end
+    )))
+}
+
+/// Looks up bugs by name or id, or all if `bugs` is empty. `scenario` overrides their own.
+pub fn targets(
+    catalog: &[Entry],
+    bugs: &[String],
+    scenario: Option<&str>,
+) -> Result<Vec<Target>, Failure> {
+    let all = catalog.iter().flat_map(|entry| (entry.bugs)().into_iter().map(|bug| (*entry, bug)));
+    // A protocol may be there with several machines: its bugs are hunted with the first one.
+    let mut slugs = BTreeSet::new();
+    let all: Vec<(Entry, BugInfo)> = all.filter(|(_, bug)| slugs.insert(bug.slug)).collect();
+    let target = |(entry, bug): &(Entry, BugInfo)| {
+        let swarm = || format!("{}/swarm", entry.name);
+        let named = scenario.or(bug.hunt).map(str::to_owned);
+        Target { entry: *entry, bug: *bug, scenario: named.unwrap_or_else(swarm) }
+    };
+    if all.is_empty() {
+        return Err(Failure::new("no protocol has a planted bug", "see `list protocols`"));
+    }
+    if bugs.is_empty() {
+        return Ok(all.iter().map(target).collect());
+    }
+    let mut found = Vec::new();
+    for name in bugs {
+        let is_it = |(_, bug): &&(Entry, BugInfo)| bug.slug == name || bug.id == Some(name);
+        let Some(one) = all.iter().find(is_it) else {
+            let known = all.iter().map(|(_, bug)| bug.slug);
+            let help = match nearest(name, known) {
+                Some(near) => format!("did you mean {near}? `list bugs` shows all"),
+                None => "`list bugs` shows all".to_owned(),
+            };
+            return Err(Failure::new(format!("there is no bug {}", clean(name)), help));
+        };
+        found.push(target(one));
+    }
+    Ok(found)
+}
+
+impl Target {
+    /// The scenario, with the bug in it.
+    pub fn load(&self, catalog: &[Entry]) -> Result<Loaded, Failure> {
+        let bug = [self.bug.slug.to_owned()];
+        let request = Request { bug: &bug, ..Request::of(&self.scenario) };
+        load(&request, catalog).map_err(|report| {
+            let text = report.render(true);
+            let (slug, text) = (self.bug.slug, text.trim_end());
+            Failure::Diagnosed(format!(
+                "{text}\n(to hunt {slug}; name another scenario with --scenario)"
+            ))
+        })
+    }
+
+    /// Hunts the bug in the scenario that [`Target::load`] returned.
+    pub fn hunt(
+        &self,
+        loaded: &Loaded,
+        catalog: &[Entry],
+        config: &Config,
+    ) -> Result<Row, Failure> {
+        let mut tally = Tally::default();
+        tally.run(loaded, config.seeds.clone(), config.until_found, config.options)?;
+        let end = config.seeds.end;
+        if let Some(rare) = config.rare.filter(|rare| *rare > end && tally.found.is_empty()) {
+            tally.run(loaded, end..rare, true, config.options)?;
+        }
+        let first = tally.found.first().copied().filter(|_| config.shrink);
+        let shortest = match first {
+            Some(seed) => shortest(loaded, seed, catalog, config.options)?,
+            None => None,
+        };
+        Ok(self.row(&tally, shortest))
+    }
+
+    fn row(&self, tally: &Tally, shortest: Option<Shortest>) -> Row {
+        let found = tally.found.len() as u64;
+        let (triggers, suppressors) = tally.ratios().into_iter().partition(Ratio::is_trigger);
+        let outcome = match (found, tally.evaluations) {
+            (0, 0) => Outcome::NeverReached,
+            (0, _) => Outcome::NotFound,
+            _ => Outcome::Found,
+        };
+        let property = tally.property();
+        Row {
+            protocol: self.entry.name,
+            bug: self.bug.slug,
+            id: self.bug.id,
+            sentence: self.bug.sentence,
+            source: self.bug.source,
+            scenario: self.scenario.clone(),
+            expected: self.bug.property,
+            property: property.map(|(property, _)| property.to_owned()),
+            kind: property.map(|(_, kind)| kind),
+            caught_by: tally
+                .caught_by
+                .iter()
+                .map(|(property, (_, seeds))| (property.clone(), *seeds))
+                .collect(),
+            outcome,
+            seeds: tally.seeds,
+            found,
+            inconclusive: tally.inconclusive,
+            first_seed: tally.found.first().copied(),
+            rate: Share::of(found, tally.seeds),
+            evaluations: tally.evaluations,
+            reached: tally.reached,
+            shortest,
+            triggers,
+            suppressors,
+        }
+    }
+}
+
+/// The smallest plan that still breaks what this seed broke.
+fn shortest(
+    loaded: &Loaded,
+    seed: u64,
+    catalog: &[Entry],
+    options: Options,
+) -> Result<Option<Shortest>, Failure> {
+    let found = Shrinker::new(loaded, options, Budget::default(), None).shrink(seed, catalog)?;
+    Ok(found.ok().map(|shrunk| Shortest {
+        seed: shrunk.seed,
+        fault_operations: shrunk.after.fault_operations,
+        servers: shrunk.after.servers,
+        clients: shrunk.after.clients,
+        operations: shrunk.after.operations,
+        events: shrunk.after.events,
+    }))
+}

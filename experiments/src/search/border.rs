@@ -1,0 +1,160 @@
+//! Binary search for the boundary between values that meet a criterion and values that do not.
+
+use std::collections::BTreeMap;
+
+/// Whether the criterion holds at one value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Answer {
+    Holds,
+    Fails,
+    /// Too close to tell with these seeds.
+    Unclear,
+}
+
+/// Where it holds. Places count from the first value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Found {
+    /// From one place on; before it, where it surely does not, if anywhere.
+    From {
+        holds: usize,
+        fails: Option<usize>,
+    },
+    /// Up to a place; behind it, where it surely does not, if anywhere.
+    UpTo {
+        holds: usize,
+        fails: Option<usize>,
+    },
+    Everywhere,
+    Nowhere,
+    /// It surely holds nowhere, and somewhere it cannot be told.
+    Unclear,
+    /// It changes more than once: here it holds, there it does not, and there it does again, or the
+    /// other way round.
+    NotMonotone([usize; 3]),
+}
+
+/// How many values are looked at first, from one end to the other.
+const FIRST_LOOK: usize = 5;
+
+/// Looks at a few of `count` values, and then closes in on the border. `ask` is told several places at
+/// once, each only once.
+pub(super) fn find<E>(
+    count: usize,
+    mut ask: impl FnMut(&[usize]) -> Result<Vec<Answer>, E>,
+) -> Result<Found, E> {
+    let last = count - 1;
+    let mut first: Vec<usize> =
+        (0..FIRST_LOOK).map(|place| last * place / (FIRST_LOOK - 1)).collect();
+    first.dedup();
+    let mut known: BTreeMap<usize, Answer> = first.iter().copied().zip(ask(&first)?).collect();
+    let decided: Vec<(usize, Answer)> = known
+        .iter()
+        .map(|(at, answer)| (*at, *answer))
+        .filter(|(_, answer)| *answer != Answer::Unclear)
+        .collect();
+    let changes: Vec<usize> =
+        (1..decided.len()).filter(|at| decided[*at].1 != decided[at - 1].1).collect();
+    if let [first, second, ..] = changes[..] {
+        return Ok(Found::NotMonotone([decided[first - 1].0, decided[first].0, decided[second].0]));
+    }
+    let is_whole = decided.len() == known.len();
+    let Some((_, start)) = decided.first().copied() else { return Ok(Found::Unclear) };
+    let (_, end) = *decided.last().expect("there is a first");
+    let mut answer = |place: usize| -> Result<Answer, E> {
+        if let Some(answer) = known.get(&place) {
+            return Ok(*answer);
+        }
+        let answer = ask(&[place])?[0];
+        known.insert(place, answer);
+        Ok(answer)
+    };
+    // The last place at which it is still as at the start, and the first at which it is as at the end.
+    let (mut low, mut high) = match (start, end, is_whole) {
+        (Answer::Holds, Answer::Holds, true) => return Ok(Found::Everywhere),
+        (Answer::Fails, Answer::Fails, true) => return Ok(Found::Nowhere),
+        (Answer::Fails, Answer::Fails, false) => return Ok(Found::Unclear),
+        (Answer::Holds, Answer::Holds, false) => {
+            let from = decided[0].0;
+            if from == 0 {
+                let to = decided[decided.len() - 1].0;
+                return Ok(Found::UpTo { holds: to, fails: None });
+            }
+            return Ok(Found::From { holds: from, fails: None });
+        }
+        _ => (decided[changes[0] - 1].0, decided[changes[0]].0),
+    };
+    let mut inner = high;
+    while inner - low > 1 {
+        let middle = low + (inner - low) / 2;
+        if answer(middle)? == start { low = middle } else { inner = middle }
+    }
+    if answer(inner)? == end {
+        high = inner;
+    }
+    let mut outer = low;
+    while high - outer > 1 {
+        let middle = outer + (high - outer) / 2;
+        if answer(middle)? == end { high = middle } else { outer = middle }
+    }
+    Ok(match start {
+        Answer::Fails => Found::From { holds: high, fails: Some(low) },
+        _ => Found::UpTo { holds: low, fails: Some(high) },
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Searches where places say what the function says; gives back how many were asked, too.
+    fn search(count: usize, answer: impl Fn(usize) -> Answer) -> (Found, usize) {
+        let mut asked = Vec::new();
+        let found = find(count, |places| {
+            asked.extend_from_slice(places);
+            Ok::<_, ()>(places.iter().map(|place| answer(*place)).collect())
+        });
+        let all = asked.len();
+        asked.sort();
+        asked.dedup();
+        assert_eq!(asked.len(), all, "nothing is asked twice");
+        (found.unwrap(), all)
+    }
+
+    #[test]
+    fn every_border_is_found() {
+        for count in 2..40 {
+            for border in 1..count {
+                let up = |at| if at < border { Answer::Fails } else { Answer::Holds };
+                let (found, asked) = search(count, up);
+                assert_eq!(found, Found::From { holds: border, fails: Some(border - 1) });
+                assert!(asked <= 9, "{asked} of {count}");
+                let down = |at| if at < border { Answer::Holds } else { Answer::Fails };
+                let (found, _) = search(count, down);
+                assert_eq!(found, Found::UpTo { holds: border - 1, fails: Some(border) });
+            }
+        }
+        let (_, asked) = search(1_000_000, |at| if at < 7 { Answer::Fails } else { Answer::Holds });
+        assert!(asked <= 25, "{asked}");
+    }
+
+    #[test]
+    fn what_can_not_be_told_lies_between() {
+        let answer = |at| match at {
+            0..20 => Answer::Fails,
+            20..30 => Answer::Unclear,
+            _ => Answer::Holds,
+        };
+        assert_eq!(search(100, answer).0, Found::From { holds: 30, fails: Some(19) });
+    }
+
+    #[test]
+    fn there_need_not_be_a_border() {
+        assert_eq!(search(50, |_| Answer::Holds).0, Found::Everywhere);
+        assert_eq!(search(50, |_| Answer::Fails).0, Found::Nowhere);
+        assert_eq!(search(50, |_| Answer::Unclear).0, Found::Unclear);
+        let late = |at| if at == 49 { Answer::Unclear } else { Answer::Fails };
+        assert_eq!(search(50, late).0, Found::Unclear);
+        let hump = |at| if (10..40).contains(&at) { Answer::Holds } else { Answer::Fails };
+        assert_eq!(search(50, hump).0, Found::NotMonotone([0, 12, 49]));
+    }
+}

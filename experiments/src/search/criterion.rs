@@ -1,0 +1,157 @@
+//! `--until "p99 < 100ms"`: what has to hold, as an expectation of the scenario language.
+
+/// What is searched for.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Criterion {
+    /// As it was written.
+    pub text: String,
+    /// The expectation that is measured, as `--set` takes it; others may follow that have to hold as well.
+    pub set: String,
+    /// The expectation says the contrary: `p99 > 100ms` is that `p99_at_most = "100ms"` fails.
+    pub is_denied: bool,
+}
+
+/// Measures, the expectations that know them, and whether those say `at most`.
+const MEASURES: [(&str, &str, bool); 9] = [
+    ("p50", "p50_at_most", true),
+    ("p90", "p90_at_most", true),
+    ("p99", "p99_at_most", true),
+    ("p999", "p999_at_most", true),
+    ("throughput", "throughput_at_least", false),
+    ("error_rate", "error_rate_at_most", true),
+    ("unavailable", "unavailable_at_most", true),
+    ("recovered", "recovered_within", true),
+    ("leaders", "leaders_at_most", true),
+];
+
+/// The share of operations that a percentile leaves out. Percentiles are those of successes: where more than that
+/// fail, a cluster that answers hardly anybody would be fast enough.
+const LEFT_OUT: [(&str, &str); 4] =
+    [("p50", "0.5"), ("p90", "0.1"), ("p99", "0.01"), ("p999", "0.001")];
+
+/// Parses a criterion. The error message includes a hint.
+pub fn criterion(text: &str) -> Result<Criterion, String> {
+    let names = || MEASURES.map(|(name, ..)| name).join(", ");
+    let (body, during) = match text.split_once(" during ") {
+        Some((body, during)) => (body, format!(", during = \"{}\"", plain(during)?)),
+        None => (text, String::new()),
+    };
+    let Some(at) = body.find(['<', '>']) else {
+        let name = body.trim();
+        let is_word = |c: char| c.is_ascii_alphanumeric() || c == '_';
+        if name.is_empty() || !name.chars().all(is_word) {
+            return Err(format!(
+                "\"{text}\" is no criterion: write one like \"p99 < 100ms\", \"throughput > 500/s\", \
+                 \"metric.retries < 10\" or \"linearizable\""
+            ));
+        }
+        if MEASURES.iter().any(|(known, ..)| *known == name) {
+            return Err(format!("\"{name}\" has no bound: write one, like \"{name} < ...\""));
+        }
+        let set = format!("expect=[{{ {name} = true{during} }}]");
+        return Ok(Criterion { text: text.to_owned(), set, is_denied: false });
+    };
+    let (name, is_less) = (body[..at].trim(), body[at..].starts_with('<'));
+    let bound = plain(body[at + 1..].trim_start_matches('='))?;
+    if bound.is_empty() {
+        return Err(format!("\"{text}\" has no bound: write one, like \"p99 < 100ms\""));
+    }
+    let whole = || {
+        let number = bound.replace('_', "").parse::<i64>();
+        number.map_err(|_| format!("\"{bound}\" is no whole number: write \"{name} < 10\""))
+    };
+    // Expectations include their bounds, and so `<` is not `<=` for whole numbers.
+    let is_strict = !body[at + 1..].starts_with('=');
+    if let Some(metric) = name.strip_prefix("metric.") {
+        let end = if is_less { "max" } else { "min" };
+        let number = match (is_strict, is_less) {
+            (false, _) => whole()?,
+            (true, true) => whole()?.saturating_sub(1),
+            (true, false) => whole()?.saturating_add(1),
+        };
+        let set = format!("expect=[{{ metric.{metric} = {{ {end} = {number} }}{during} }}]");
+        return Ok(Criterion { text: text.to_owned(), set, is_denied: false });
+    }
+    let Some((_, key, at_most)) = MEASURES.iter().find(|(known, ..)| *known == name) else {
+        return Err(format!(
+            "nobody measures \"{name}\": write one of {}, or metric.NAME",
+            names()
+        ));
+    };
+    let value = match *key {
+        "error_rate_at_most" => share(&bound)?,
+        // More than 2 is not at most 2, and 2 or more is not at most 1.
+        "leaders_at_most" => whole()?.saturating_sub(i64::from(is_strict == is_less)).to_string(),
+        _ => format!("\"{bound}\""),
+    };
+    let is_denied = is_less != *at_most;
+    let left_out = LEFT_OUT.iter().find(|(percentile, _)| *percentile == name && !is_denied);
+    let errors = left_out.map_or(String::new(), |(_, share)| {
+        format!(", {{ error_rate_at_most = {share}{during} }}")
+    });
+    let set = format!("expect=[{{ {key} = {value}{during} }}{errors}]");
+    Ok(Criterion { text: text.to_owned(), set, is_denied })
+}
+
+/// A value without what would end the string that it is put into.
+fn plain(text: &str) -> Result<String, String> {
+    let text = text.trim().trim_matches('"');
+    match text.contains(['"', '\\', '{', '}', '\n']) {
+        true => Err(format!("{text} is no bound: write one like 100ms, 500/s or 0.01")),
+        false => Ok(text.to_owned()),
+    }
+}
+
+/// `1%` as `0.01`.
+fn share(text: &str) -> Result<String, String> {
+    let Some(percent) = text.strip_suffix('%') else { return Ok(text.to_owned()) };
+    let percent: f64 = percent
+        .trim()
+        .parse()
+        .map_err(|_| format!("\"{text}\" is no share: write one like 1% or 0.01"))?;
+    Ok((percent / 100.0).to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn criteria_are_expectations() {
+        for (text, set, is_denied) in [
+            ("p99 < 100ms", "p99_at_most = \"100ms\" }, { error_rate_at_most = 0.01", false),
+            ("p99>=100ms", "p99_at_most = \"100ms\"", true),
+            ("throughput > 500/s", "throughput_at_least = \"500/s\"", false),
+            ("throughput < 500/s", "throughput_at_least = \"500/s\"", true),
+            ("error_rate <= 1%", "error_rate_at_most = 0.01", false),
+            ("metric.retries < 10", "metric.retries = { max = 9 }", false),
+            ("leaders < 2", "leaders_at_most = 1", false),
+            ("leaders > 2", "leaders_at_most = 2", true),
+            ("metric.retries >= 10", "metric.retries = { min = 10 }", false),
+            ("linearizable", "linearizable = true", false),
+            (
+                "p50 < 1ms during 5s..9s",
+                "p50_at_most = \"1ms\", during = \"5s..9s\" }, \
+                 { error_rate_at_most = 0.5, during = \"5s..9s\"",
+                false,
+            ),
+            ("p50 > 1ms", "p50_at_most = \"1ms\"", true),
+            (
+                "unavailable < 1s during 5s..9s",
+                "unavailable_at_most = \"1s\", during = \"5s..9s\"",
+                false,
+            ),
+        ] {
+            let set = format!("expect=[{{ {set} }}]");
+            let expected = Criterion { text: text.to_owned(), set, is_denied };
+            assert_eq!(criterion(text), Ok(expected));
+        }
+    }
+
+    #[test]
+    fn typos_are_told_with_a_cure() {
+        for text in ["", "p99", "p98 < 1s", "p99 <", "p99 = 1s", "metric.x < y", "p99 < 1\"}"] {
+            assert!(criterion(text).unwrap_err().contains("write "), "{text}");
+        }
+    }
+}

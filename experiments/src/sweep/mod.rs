@@ -1,0 +1,217 @@
+//! Runs one scenario with many seeds. The result depends neither on the number of threads nor on
+//! interruptions: finished seeds are journaled, and aggregated in seed order.
+
+mod against;
+mod campaign;
+mod column;
+mod journal;
+mod minimal;
+mod pooled;
+mod row;
+mod summary;
+mod tally;
+
+use std::collections::BTreeMap;
+use std::io::Read as _;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex};
+use std::time::Instant;
+
+use rehearsal_scenarios::Loaded;
+use rehearsal_sim::plan::Watch;
+use rehearsal_sim::record::{Head, Judgement, Record};
+use rehearsal_sim::simulation::Digest;
+
+use self::campaign::repeats;
+use self::journal::{Owner, Place};
+use crate::error::Failure;
+use crate::exec;
+use crate::host::Host;
+use crate::runner::{Options, Runner, lock};
+
+pub use against::{Against, Median, read_earlier};
+pub use column::Band;
+pub use journal::Journal;
+pub use row::{LATENCIES, Unit};
+pub use summary::{Facts, Outcome, Summary};
+pub use tally::Hits;
+
+/// Digits of the key in the name of a folder.
+const SHORT: usize = 8;
+
+/// The settings of a sweep.
+pub struct Config {
+    pub seeds: Range<u64>,
+    /// Stop at the lowest failing seed.
+    pub fail_fast: bool,
+    /// Reuse the rows in the journal.
+    pub resume: bool,
+    /// Number of failures that the summary describes.
+    pub failures: usize,
+    pub options: Options,
+}
+
+/// What the journal contained when it was opened.
+pub struct Recovered {
+    /// Seeds that are reused when resuming, and discarded otherwise.
+    pub seeds: u64,
+    pub damaged_lines: u64,
+}
+
+/// A sweep with an open journal.
+pub struct Sweep<'a> {
+    loaded: &'a Loaded,
+    config: Config,
+    started: Instant,
+    /// Journal positions of the reused rows and of the rows that did not pass.
+    places: BTreeMap<u64, Place>,
+    /// The folder that contains the journal.
+    pub folder: PathBuf,
+    /// Shared, so that an interrupt handler can sync it.
+    pub journal: Arc<Mutex<Journal>>,
+}
+
+impl<'a> Sweep<'a> {
+    /// Opens the journal in a subfolder of `parent`.
+    pub fn open(
+        loaded: &'a Loaded,
+        config: Config,
+        parent: &Path,
+    ) -> Result<(Sweep<'a>, Recovered), Failure> {
+        let owner = owner(loaded, config.options.check_budget);
+        let folder = parent.join(format!("sweep-{}", &owner.key[..SHORT]));
+        let started = Instant::now();
+        let (journal, found) = Journal::open(&folder, &owner, config.resume)?;
+        let mut places = found.known;
+        let seeds = if config.resume {
+            // Which seeds get the determinism check depends on where the range starts.
+            places.retain(|seed, place| {
+                config.seeds.contains(seed) && place.repeated == repeats(*seed, config.seeds.start)
+            });
+            places.len()
+        } else {
+            std::mem::take(&mut places).len()
+        };
+        let recovered = Recovered { seeds: seeds as u64, damaged_lines: found.damaged };
+        let journal = Arc::new(Mutex::new(journal));
+        Ok((Sweep { loaded, config, started, places, folder, journal }, recovered))
+    }
+
+    /// Runs the missing seeds and summarizes all of them, in comparison with `old` if given.
+    /// `reproduce` returns the command that repeats a run.
+    pub fn run(
+        &mut self,
+        old: Option<&Facts>,
+        reproduce: &dyn Fn(&Head) -> String,
+    ) -> Result<Summary, Failure> {
+        let (loaded, config) = (self.loaded, &self.config);
+        let runner = Runner::new(config.seeds.clone(), config.options.jobs);
+        let threads = runner.threads;
+        let (mut tally, places) = self.tally(runner)?;
+        self.places.extend(places);
+        let host = Host::new(
+            u64::try_from(self.started.elapsed().as_nanos()).unwrap_or(u64::MAX),
+            threads,
+        );
+        let (first, end) = (config.seeds.start, config.seeds.start + tally.runs);
+        let not_passed =
+            self.places.range(..end).filter(|(_, place)| place.verdict != Judgement::Pass);
+        let mut failures = Vec::new();
+        for (seed, _) in not_passed.take(config.failures) {
+            let head = self.head(*seed)?;
+            failures.push(Outcome { reproduce: reproduce(&head), head, minimal: None });
+        }
+        let numbers = tally.numbers(&loaded.entry);
+        let facts = Facts {
+            scenario: loaded.plan.scenario.clone(),
+            protocol: loaded.entry.name.to_owned(),
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            fingerprint: loaded.fingerprint.clone(),
+            seeds: [first, end],
+            asked: (end != config.seeds.end).then_some([first, config.seeds.end]),
+            measures: numbers.measures,
+            metrics: numbers.metrics,
+            digests: tally.digests.iter().map(|digest| format!("{digest:016x}")).collect(),
+            failed_seeds: std::mem::take(&mut tally.failed),
+            inconclusive_seeds: std::mem::take(&mut tally.inconclusive),
+        };
+        let (failed, inconclusive) =
+            (facts.failed_seeds.len() as u64, facts.inconclusive_seeds.len() as u64);
+        let hit = |name: &String| {
+            let probe = numbers.probes.iter().any(|hits| hits.name == *name && hits.seeds > 0);
+            probe || facts.metrics.iter().any(|band| band.name == *name && band.most > 0)
+        };
+        let reaches = loaded.swarm.iter().flat_map(|swarm| swarm.reaches(tally.runs));
+        let unreached = reaches.filter(|name| !hit(name)).cloned().collect();
+        Ok(Summary {
+            passed: tally.runs - failed - inconclusive,
+            failed,
+            inconclusive,
+            legally_stuck: tally.stuck,
+            repeated: tally.repeated,
+            latency_ns: tally.latencies.summary(),
+            probes: numbers.probes,
+            unreached,
+            digest: tally.digest(),
+            failures,
+            against: old.map(|old| against::compare(old, &facts)),
+            host,
+            facts,
+        })
+    }
+
+    /// Reads the result of a seed that did not pass from the journal.
+    pub fn head(&self, seed: u64) -> Result<Head, Failure> {
+        let row = lock(&self.journal).read(&self.places[&seed])?;
+        Ok(*row.head.expect("the row of a run that did not pass has its head"))
+    }
+
+    /// Reruns the first failing seed with a trace.
+    pub fn trace_first(&self, summary: &Summary) -> Result<Option<Record>, Failure> {
+        let Some(first) = summary.failures.first() else { return Ok(None) };
+        let watch = Watch { check_budget: self.config.options.check_budget, ..Watch::TRACED };
+        let mut record = exec::run(
+            &self.loaded.entry,
+            &*exec::plan(self.loaded, first.head.seed)?,
+            first.head.seed,
+            &watch,
+        )?;
+        // The trace of a nondeterministic run may not show the reported failure.
+        if record.head.digest != first.head.digest {
+            record.trace = Default::default();
+        }
+        Ok(Some(record))
+    }
+}
+
+/// Identifies everything except the seeds that determines the results.
+fn owner(loaded: &Loaded, check_budget: u64) -> Owner {
+    let version = env!("CARGO_PKG_VERSION");
+    let mut digest = Digest::default();
+    for text in [version, loaded.entry.name, &loaded.fingerprint] {
+        digest.text(text);
+    }
+    digest.word(check_budget);
+    Owner {
+        key: digest.to_string(),
+        scenario: loaded.plan.scenario.clone(),
+        version: version.to_owned(),
+        build: build().unwrap_or_else(|_| "unknown".to_owned()),
+    }
+}
+
+/// Hashes the executable: a protocol under development changes without a new version.
+fn build() -> std::io::Result<String> {
+    let mut file = std::fs::File::open(std::env::current_exe()?)?;
+    let (mut digest, mut bytes) = (Digest::default(), Vec::new());
+    loop {
+        bytes.clear();
+        // Whole pieces, however many bytes the system reads at a time.
+        let length = file.by_ref().take(1 << 16).read_to_end(&mut bytes)?;
+        if length == 0 {
+            return Ok(digest.to_string());
+        }
+        digest.bytes(&bytes);
+    }
+}

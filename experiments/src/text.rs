@@ -1,0 +1,113 @@
+//! Text helpers shared by test failure messages and the command line.
+
+use std::io::{self, ErrorKind};
+use std::path::Path;
+
+pub const BOLD: &str = "\x1b[1m";
+pub const DIM: &str = "\x1b[2m";
+pub const RED: &str = "\x1b[1;31m";
+pub const GREEN: &str = "\x1b[1;32m";
+pub const YELLOW: &str = "\x1b[1;33m";
+pub const CYAN: &str = "\x1b[1;36m";
+pub const PLAIN: &str = "\x1b[0m";
+
+/// Thousands in groups: `12 345`.
+pub fn grouped(n: u64) -> String {
+    let digits = n.to_string();
+    let mut text = String::new();
+    for (place, digit) in digits.chars().enumerate() {
+        if place > 0 && (digits.len() - place).is_multiple_of(3) {
+            text.push(' ');
+        }
+        text.push(digit);
+    }
+    text
+}
+
+/// A count with its noun: `1 seed`, `12 345 seeds`.
+pub fn counted(n: u64, noun: &str) -> String {
+    format!("{} {noun}{}", grouped(n), if n == 1 { "" } else { "s" })
+}
+
+/// Truncates text to `most` characters, ending with an ellipsis.
+pub fn shorten(text: &str, most: usize) -> String {
+    if text.chars().count() <= most {
+        return text.to_owned();
+    }
+    let mut short: String = text.chars().take(most - 1).collect();
+    short.push('…');
+    short
+}
+
+/// Escapes control characters, so that untrusted text is safe to print on a terminal.
+pub fn clean(text: &str) -> String {
+    let mut safe = String::with_capacity(text.len());
+    for letter in text.chars() {
+        if letter.is_control() {
+            safe.extend(letter.escape_default());
+        } else {
+            safe.push(letter);
+        }
+    }
+    safe
+}
+
+/// Splits a message into lines and escapes each with [`clean`].
+pub fn lines(message: &str) -> Vec<String> {
+    message.trim_end().lines().map(clean).collect()
+}
+
+/// Describes an I/O error without the OS error number.
+pub fn why(error: &io::Error) -> String {
+    let text = match error.kind() {
+        ErrorKind::InvalidData => "it is no text in UTF-8".to_owned(),
+        ErrorKind::IsADirectory => "it is a folder".to_owned(),
+        _ => error.to_string(),
+    };
+    let sentence = text.split(" (os error").next().unwrap_or_default();
+    let mut letters = sentence.chars();
+    let first = letters.next().map(|letter| letter.to_lowercase().to_string());
+    first.unwrap_or_default() + letters.as_str()
+}
+
+/// Formats a path for a terminal.
+pub fn shown(path: &Path) -> String {
+    clean(&path.display().to_string())
+}
+
+/// Formats a path as a shell argument that cannot be mistaken for an option.
+pub fn path_argument(path: &str) -> String {
+    if path.starts_with('-') { quote(&format!("./{path}")) } else { quote(path) }
+}
+
+/// Quotes a word for a POSIX shell, where it needs it.
+pub fn quote(word: &str) -> String {
+    let plain = |c: char| c.is_ascii_alphanumeric() || "-_./=:+,@%".contains(c);
+    if !word.is_empty() && word.chars().all(plain) {
+        word.to_owned()
+    } else {
+        format!("'{}'", word.replace('\'', r"'\''"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn controls_are_shown_not_done() {
+        assert_eq!(clean("a\x1b[2Jb\nc"), "a\\u{1b}[2Jb\\nc");
+        assert_eq!(clean("Zürich · 5 µs"), "Zürich · 5 µs");
+    }
+
+    #[test]
+    fn reasons_are_sentences() {
+        let missing = std::fs::read("no/such/file").unwrap_err();
+        let expected = if cfg!(windows) {
+            "the system cannot find the path specified."
+        } else {
+            "no such file or directory"
+        };
+        assert_eq!(why(&missing), expected);
+    }
+}

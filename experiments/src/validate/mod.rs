@@ -1,0 +1,74 @@
+//! Compares simulated results with theory, papers and real products.
+//!
+//! A check is a scenario or a trial with a file of expectations (`rehearsal_scenarios::validation`).
+
+mod figures;
+mod runs;
+mod verdict;
+
+use rehearsal_scenarios::validation::{self, Check, Trial};
+use rehearsal_scenarios::{Request, library};
+use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::record::Head;
+
+use crate::error::Failure;
+use crate::runner::Options;
+use crate::text::clean;
+
+pub use figures::figure;
+pub use verdict::{Failed, PointVerdict, Row, Verdict};
+
+/// The settings of a validation.
+pub struct Config {
+    /// Overrides the number of runs of every point.
+    pub runs: Option<u64>,
+    pub first_seed: u64,
+    /// Returns the command that repeats a run.
+    pub reproduce: fn(&Request<'_>, &Head) -> String,
+    /// Threads and progress. Checks always use the default checker budget.
+    pub options: Options,
+}
+
+/// Runs the checks. `report` receives each verdict, in order, as soon as it is known.
+pub fn run(
+    checks: &[Check],
+    config: &Config,
+    report: &mut dyn FnMut(&Check, Verdict) -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    runs::each(checks, config, |check, found| {
+        report(check, verdict::evaluate(check, found, config.runs))
+    })
+}
+
+/// Loads the checks that `names` select by topic, id or path, or all bundled checks if it is empty.
+pub fn load(
+    names: &[String],
+    set: &[String],
+    catalog: &[Entry],
+    trials: &[Trial],
+) -> Result<Vec<Check>, Failure> {
+    let mut files: Vec<String> = Vec::new();
+    if names.is_empty() {
+        files.extend(library::CHECKS.iter().map(|check| check.name.to_owned()));
+    }
+    for name in names {
+        let meant = validation::find(name);
+        if meant.is_empty() {
+            return Err(unknown(name));
+        }
+        files.extend(meant.into_iter().filter(|file| !files.contains(file)).collect::<Vec<_>>());
+    }
+    files.iter().map(|file| Ok(validation::check_with(file, set, catalog, trials)?)).collect()
+}
+
+fn unknown(name: &str) -> Failure {
+    let known = library::CHECKS.iter().filter_map(|check| check.name.split('/').nth(1));
+    let mut topics: Vec<&str> = known.collect();
+    topics.dedup();
+    let near = rehearsal_scenarios::nearest(name, topics.iter().copied());
+    let help = match near {
+        Some(near) => format!("did you mean `{near}`?"),
+        None => format!("there are checks about {}", topics.join(", ")),
+    };
+    Failure::new(format!("no topic and no check is called `{}`", clean(name)), help)
+}

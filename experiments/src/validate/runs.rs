@@ -1,0 +1,206 @@
+//! Runs the points of validation checks and collects the measures that their expectations need.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
+
+use rehearsal_scenarios::validation::{
+    self, Attempt, Check, DIFFERS_AGAIN, Expect, Formula, LATENCIES, Point, Rule, Subject, measure,
+};
+use rehearsal_scenarios::{Loaded, Request};
+use rehearsal_sim::plan::Watch;
+use rehearsal_sim::record::{Head, Judgement, Record};
+
+use super::Config;
+use crate::determinism::again;
+use crate::error::Failure;
+use crate::progress::Indicator;
+use crate::violations::reasons;
+use crate::{exec, runner};
+
+/// What the runs of one point gave.
+#[derive(Default)]
+pub(super) struct Found {
+    pub(super) runs: u64,
+    pub(super) events: u64,
+    /// By the text of a measure, what each run has: the measure, and what it is divided by.
+    pub(super) numbers: BTreeMap<String, Vec<Option<(f64, f64)>>>,
+    /// By the name of words, what each run says.
+    pub(super) words: BTreeMap<String, Vec<Option<String>>>,
+    /// The latencies of all operations of all runs, and how many have each; where they are asked for.
+    pub(super) latencies: BTreeMap<u64, u64>,
+    /// Runs that broke a property or an expectation of their scenario.
+    pub(super) failed: u64,
+    /// The first of them: what broke, and the command that runs it again.
+    pub(super) failure: Option<(String, String)>,
+}
+
+/// What is kept of a run.
+#[derive(Default)]
+struct Kept {
+    numbers: Vec<Option<(f64, f64)>>,
+    words: BTreeMap<String, Option<String>>,
+    latencies: Vec<(u64, u64)>,
+    events: u64,
+    failure: Option<(String, String)>,
+}
+
+/// One point of one check, with what is asked of its runs.
+struct Job<'c> {
+    check: &'c Check,
+    point: &'c Point,
+    asked: Vec<&'c Expect>,
+    /// The numbers of its runs among those of all checks.
+    runs: Range<u64>,
+    config: &'c Config,
+}
+
+/// Runs all points of all checks in parallel. `report` receives the samples of each check, in order, as
+/// soon as they are complete.
+pub(super) fn each(
+    checks: &[Check],
+    config: &Config,
+    mut report: impl FnMut(&Check, &[Found]) -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    // Runs are numbered consecutively across points and checks.
+    let mut jobs = Vec::new();
+    let mut unreported = VecDeque::new();
+    let mut total = 0u64;
+    for check in checks {
+        let first = jobs.len();
+        for point in &check.points {
+            let end = total.saturating_add(config.runs.unwrap_or(point.runs));
+            jobs.push(Job { check, point, asked: asked(check, point), runs: total..end, config });
+            total = end;
+        }
+        unreported.push_back((check, first..jobs.len(), total));
+    }
+    let job_of = |run: u64| jobs.partition_point(|job| job.runs.end <= run);
+    let work = |run| {
+        let job = &jobs[job_of(run)];
+        job.run(config.first_seed.wrapping_add(run - job.runs.start))
+    };
+    let mut report_complete = |done: u64, found: &mut [Found], indicator: &dyn Indicator| {
+        while let Some((check, points, _)) = unreported.front().filter(|(.., end)| *end <= done) {
+            let found = &mut found[points.clone()];
+            let mut result = Ok(());
+            indicator.suspend(&mut || result = report(check, found));
+            result?;
+            found.fill_with(Found::default);
+            unreported.pop_front();
+        }
+        Ok(())
+    };
+    let mut found: Vec<Found> = jobs.iter().map(|_| Found::default()).collect();
+    // A check without runs is complete from the start.
+    report_complete(0, &mut found, &())?;
+    runner::for_each(total, config.options, work, |run, kept, indicator| {
+        let job = job_of(run);
+        jobs[job].add(&mut found[job], kept);
+        report_complete(run + 1, &mut found, indicator)
+    })
+}
+
+/// The expectations of a point, and those of other points that compare themselves with it.
+fn asked<'c>(check: &'c Check, point: &'c Point) -> Vec<&'c Expect> {
+    let all = check.points.iter().flat_map(|other| &other.expects);
+    let compared =
+        all.filter(|expect| matches!(&expect.rule, Rule::SameAs(name) if *name == point.name));
+    point.expects.iter().chain(compared).collect()
+}
+
+/// What a measure is kept under.
+pub(super) fn key(expect: &Expect) -> String {
+    let per = expect.per.as_ref().map_or("", Formula::text);
+    format!("{} per {per}", expect.measure.text())
+}
+
+impl<'c> Job<'c> {
+    fn run(&self, seed: u64) -> Result<Kept, Failure> {
+        match &self.point.subject {
+            Subject::Scenario(loaded) => self.simulate(loaded, seed),
+            Subject::Trial(attempt) => Ok(self.attempt(attempt, seed)),
+        }
+    }
+
+    fn attempt(&self, attempt: &Attempt, seed: u64) -> Kept {
+        let outcome = attempt.run(seed);
+        let of = |formula: &Formula| {
+            let known = |name: &str| self.point.with.get(name).or(outcome.numbers.get(name));
+            formula.value(&|name| known(name).copied())
+        };
+        let said = self.asked.iter().filter(|expect| matches!(expect.rule, Rule::Says(_)));
+        let words = said.map(|expect| {
+            let name = expect.measure.text();
+            (name.to_owned(), outcome.words.get(name).cloned())
+        });
+        Kept { numbers: self.numbers(&of), words: words.collect(), ..Kept::default() }
+    }
+
+    /// What is asked for, by the value of a formula.
+    fn numbers(&self, of: &dyn Fn(&Formula) -> Option<f64>) -> Vec<Option<(f64, f64)>> {
+        let number = |expect: &&Expect| {
+            let below = expect.per.as_ref().map_or(Some(1.0), of);
+            of(&expect.measure).zip(below)
+        };
+        self.asked.iter().map(number).collect()
+    }
+
+    fn simulate(&self, loaded: &Loaded, seed: u64) -> Result<Kept, Failure> {
+        let plan = exec::plan(loaded, seed)?;
+        let both = |expect: &&'c Expect| [Some(&expect.measure), expect.per.as_ref()];
+        let formulas: Vec<&Formula> = self.asked.iter().flat_map(both).flatten().collect();
+        let is_repeated = formulas.iter().any(|formula| formula.names().contains(&DIFFERS_AGAIN));
+        let record = exec::run(&loaded.entry, &plan, seed, &validation::watch(&formulas))?;
+        let differs_again = match is_repeated {
+            true => Some(
+                again(&loaded.entry, &plan, seed, &Watch::TRACED)?.head.digest
+                    != record.head.digest,
+            ),
+            false => None,
+        };
+        let of = |formula: &Formula| {
+            formula.value(&|name| match self.point.with.get(name) {
+                Some(number) => Some(*number),
+                None if name == DIFFERS_AGAIN => {
+                    differs_again.map(|differs| f64::from(u8::from(differs)))
+                }
+                None => measure(&record, name),
+            })
+        };
+        let wants_latencies = self.asked.iter().any(|expect| expect.measure.text() == LATENCIES);
+        let Record { head, latencies, .. } = &record;
+        Ok(Kept {
+            numbers: self.numbers(&of),
+            words: BTreeMap::new(),
+            latencies: latencies.recorded().filter(|_| wants_latencies).collect(),
+            events: head.events,
+            failure: (head.verdict != Judgement::Pass).then(|| self.failure(loaded, head)),
+        })
+    }
+
+    fn failure(&self, loaded: &Loaded, head: &Head) -> (String, String) {
+        let point = loaded.point.as_ref().map(|point| point.number);
+        let request = Request { set: &self.point.set, point, ..Request::of(&self.check.scenario) };
+        (reasons(head).next().unwrap_or_default(), (self.config.reproduce)(&request, head))
+    }
+
+    fn add(&self, found: &mut Found, run: Kept) {
+        found.runs += 1;
+        found.events += run.events;
+        for (expect, number) in self.asked.iter().zip(run.numbers) {
+            let samples = found.numbers.entry(key(expect)).or_default();
+            // Several expectations may share a measure, which has one sample per run.
+            if (samples.len() as u64) < found.runs {
+                samples.push(number);
+            }
+        }
+        for (name, said) in run.words {
+            found.words.entry(name).or_default().push(said);
+        }
+        for (latency, count) in run.latencies {
+            *found.latencies.entry(latency).or_default() += count;
+        }
+        found.failed += u64::from(run.failure.is_some());
+        found.failure = found.failure.take().or(run.failure);
+    }
+}

@@ -1,0 +1,246 @@
+//! `rehearsal search`: varies one setting until a criterion holds.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use rehearsal_experiments::compare::default_seeds;
+use rehearsal_experiments::search::{self, Answer, Criterion, Found, Outcome, Search, Tried, Vary};
+use rehearsal_experiments::table::table;
+use rehearsal_sim::catalog::Entry;
+use serde::Serialize;
+
+use super::print::{self, BOLD, DIM, GREEN, PLAIN, RED, YELLOW};
+use super::{Exit, Failure, options, say};
+
+/// Seeds of every value, where the command line does not say.
+const SEEDS: u64 = 20;
+
+/// What `search` takes.
+#[derive(clap::Args, Debug)]
+#[command(after_help = "\
+Examples:
+  rehearsal search ping/spike --vary cluster.servers=1..20 --until \"p99 < 100ms\"
+  rehearsal search ping/quiet --vary network.loss=0..0.5 --until \"throughput < 150/s\"
+
+Criteria: p50, p90, p99, p999, throughput, error_rate, unavailable, recovered, leaders and metric.NAME
+with < or > and a bound; a property like linearizable; each with `during 5s..10s` behind it.")]
+pub(crate) struct Args {
+    #[command(flatten)]
+    scenario: options::Scenario,
+    /// The setting and its values: `cluster.servers=1..50`, `workload.rate=100/s..5000/s`, or a list
+    #[arg(long, value_name = "KEY=FROM..TO", value_parser = search::vary)]
+    vary: Vary,
+    /// What has to hold: `"p99 < 100ms"`, `"metric.retries < 10"`, `linearizable`
+    #[arg(long, value_name = "CRITERION", value_parser = search::criterion)]
+    until: Criterion,
+    /// The seeds of every value: `0..50` [default: twenty, from the scenario's own on]
+    #[arg(long, value_name = "A..B", value_parser = options::seeds, allow_negative_numbers = true)]
+    seeds: Option<Range<u64>>,
+    /// Threads; the results do not depend on them [default: all cores]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024))]
+    jobs: Option<u16>,
+    /// Print one JSON object instead of text
+    #[arg(long)]
+    json: bool,
+}
+
+#[derive(Serialize)]
+struct Output<'a> {
+    scenario: &'a str,
+    title: &'a str,
+    version: &'a str,
+    key: &'a str,
+    until: &'a str,
+    seeds: [u64; 2],
+    /// `found`, `everywhere`, `nowhere`, `unclear` or `not_monotone`.
+    verdict: &'static str,
+    /// The last value at which it holds, seen from the side where it does not.
+    holds_at: Option<&'a str>,
+    /// The nearest value at which it surely does not.
+    fails_at: Option<&'a str>,
+    tried: Vec<&'a Tried>,
+    broken: Vec<String>,
+    reproduce: Option<String>,
+}
+
+pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
+    let search =
+        Search { catalog, request: args.scenario.request(), vary: &args.vary, until: &args.until };
+    // Load both ends of the range, to report invalid input before anything runs.
+    let first = search.load(0)?;
+    search.load(args.vary.values.len() - 1)?;
+    options::remark(&first.remarks);
+    let plan = &first.plan;
+    let seeds = args.seeds.clone().unwrap_or_else(|| default_seeds(plan.seed, SEEDS));
+    let Outcome { found, tried, broken } =
+        search.run(&seeds, options::runner(args.jobs, args.scenario.check_budget))?;
+    let broken = broken.iter().map(|(index, head)| {
+        let scenario = options::Scenario { set: search.overrides(*index), ..args.scenario.clone() };
+        format!("{}: {}", head.violations[0].property, scenario.reproduce(head))
+    });
+    let report = Report { args, seeds, tried, broken: broken.collect() };
+    let (title, scenario) = (plan.title.clone(), plan.scenario.clone());
+    let text = if args.json {
+        format!("{}\n", report.output(found, &title, &scenario))
+    } else {
+        report.text(found, &title, &scenario)
+    };
+    say::out(&text)?;
+    Ok(match found {
+        _ if !report.broken.is_empty() => Exit::Violated,
+        Found::From { .. } | Found::UpTo { .. } | Found::Everywhere => Exit::Held,
+        Found::Nowhere => Exit::Violated,
+        Found::Unclear | Found::NotMonotone(_) => Exit::Inconclusive,
+    })
+}
+
+struct Report<'a> {
+    args: &'a Args,
+    seeds: Range<u64>,
+    tried: BTreeMap<usize, Tried>,
+    /// Runs that something ended which no criterion is about, with the line that runs them again.
+    broken: Vec<String>,
+}
+
+impl Report<'_> {
+    fn value(&self, place: usize) -> &str {
+        &self.args.vary.values[place]
+    }
+
+    fn reproduce(&self, place: usize) -> String {
+        let mut scenario = self.args.scenario.clone();
+        scenario.set.push(format!("{}={}", self.args.vary.key, self.value(place)));
+        scenario.words("run").join(" ")
+    }
+
+    fn output(&self, found: Found, title: &str, scenario: &str) -> String {
+        let (verdict, holds, fails) = match found {
+            Found::From { holds, fails } | Found::UpTo { holds, fails } => {
+                ("found", Some(holds), fails)
+            }
+            Found::Everywhere => ("everywhere", None, None),
+            Found::Nowhere => ("nowhere", None, None),
+            Found::Unclear => ("unclear", None, None),
+            Found::NotMonotone(_) => ("not_monotone", None, None),
+        };
+        let output = Output {
+            scenario,
+            title,
+            version: env!("CARGO_PKG_VERSION"),
+            key: &self.args.vary.key,
+            until: &self.args.until.text,
+            seeds: [self.seeds.start, self.seeds.end],
+            verdict,
+            holds_at: holds.map(|place| self.value(place)),
+            fails_at: fails.map(|place| self.value(place)),
+            tried: self.tried.values().collect(),
+            broken: self.broken.clone(),
+            reproduce: holds.map(|place| self.reproduce(place)),
+        };
+        serde_json::to_string(&output).expect("it is plain data")
+    }
+
+    /// The answer in a sentence.
+    fn answer(&self, found: Found) -> (String, String) {
+        let (key, until) = (say::clean(&self.args.vary.key), say::clean(&self.args.until.text));
+        let at = |place: usize| format!("{key} = {}", say::clean(self.value(place)));
+        let badge = |colour: &str, word: &str| format!("{colour}{word}{PLAIN}");
+        let (first, last) = (at(0), at(self.args.vary.values.len() - 1));
+        match found {
+            Found::From { holds, .. } => {
+                (badge(GREEN, "FOUND"), format!("{until} from {} on", at(holds)))
+            }
+            Found::UpTo { holds, .. } => {
+                (badge(GREEN, "FOUND"), format!("{until} up to {}", at(holds)))
+            }
+            Found::Everywhere => {
+                (badge(GREEN, "HOLDS"), format!("{until} everywhere from {first} to {last}"))
+            }
+            Found::Nowhere => {
+                (badge(RED, "NOWHERE"), format!("{until} nowhere from {first} to {last}"))
+            }
+            Found::Unclear => (
+                badge(YELLOW, "INCONCLUSIVE"),
+                format!("{until} can not be told from chance with these seeds"),
+            ),
+            Found::NotMonotone([a, b, c]) => (
+                badge(YELLOW, "INCONCLUSIVE"),
+                format!(
+                    "{until} is not monotone: it changes between {}, {} and {}",
+                    at(a),
+                    at(b),
+                    at(c)
+                ),
+            ),
+        }
+    }
+
+    fn text(&self, found: Found, title: &str, scenario: &str) -> String {
+        let (badge, answer) = self.answer(found);
+        let (tried, all) = (self.tried.len() as u64, self.args.vary.values.len() as u64);
+        let mut text = format!("{badge}  {BOLD}{answer}{PLAIN}\n");
+        text += &format!(
+            "{DIM}{} · {} · seeds {}..{} · {} of {} tried{PLAIN}\n\n",
+            say::clean(title),
+            say::clean(scenario),
+            self.seeds.start,
+            self.seeds.end,
+            print::grouped(tried),
+            print::counted(all, "value"),
+        );
+        let words = [self.args.vary.key.as_str(), "held in", "95 % interval", "measured", "holds"];
+        let mut rows = vec![words.map(say::clean).to_vec()];
+        rows.extend(self.tried.values().map(row));
+        text += &table(&[false, false, false, false, true], &rows);
+        text.push('\n');
+        for note in self.notes(found) {
+            text += &format!("{note}\n");
+        }
+        text
+    }
+
+    fn notes(&self, found: Found) -> Vec<String> {
+        let mut notes = Vec::new();
+        let more = format!("--seeds {}..{}", self.seeds.start, self.seeds.start + 5 * self.count());
+        match found {
+            Found::From { holds, fails } | Found::UpTo { holds, fails } => {
+                let is_sharp = fails.is_some_and(|fails| fails.abs_diff(holds) == 1);
+                if !is_sharp {
+                    notes.push(format!(
+                        "Close to it chance decides: more seeds tell the values apart, like {more}"
+                    ));
+                }
+                notes.push(format!("look at it: {}", self.reproduce(holds)));
+            }
+            Found::Nowhere => notes.push("Vary it further, or ask for less.".to_owned()),
+            Found::Unclear => notes.push(format!("More seeds tell more, like {more}")),
+            Found::NotMonotone(_) => notes.push(
+                "Search a part of the range, or look at all of it with `run --matrix`.".to_owned(),
+            ),
+            Found::Everywhere => {}
+        }
+        for broken in self.broken.iter().take(3) {
+            notes.push(format!("{RED}broken{PLAIN}: {}", say::clean(broken)));
+        }
+        notes
+    }
+
+    fn count(&self) -> u64 {
+        self.seeds.end - self.seeds.start
+    }
+}
+
+fn row(tried: &Tried) -> Vec<String> {
+    let percent = |share: f64| format!("{:.0}", share * 100.0);
+    vec![
+        say::clean(&tried.value),
+        format!("{} of {}", tried.held, tried.held + tried.failed),
+        format!("{} .. {} %", percent(tried.low), percent(tried.high)),
+        print::shorten(&say::clean(&tried.measured), 40),
+        match tried.answer {
+            Answer::Holds => "yes".to_owned(),
+            Answer::Fails => "no".to_owned(),
+            Answer::Unclear => "can not be told".to_owned(),
+        },
+    ]
+}

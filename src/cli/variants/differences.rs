@@ -1,0 +1,46 @@
+//! Converts paired statistics into the rows of a comparison report.
+
+use rehearsal_experiments::compare;
+use rehearsal_experiments::statistics::{Direction, Paired};
+use rehearsal_reports::comparison::{Difference, Interval, MEASURES, Unit, Variant, Verdict};
+use rehearsal_sim::metrics::is_span;
+
+/// The differences in the report's measures, then in the metrics.
+pub(crate) fn differences(a: &Variant, b: &Variant) -> Vec<Difference> {
+    let measures = MEASURES.iter().filter_map(|measure| {
+        Some(row(measure.name, measure.unit, &compare::difference(&a.heads, &b.heads, measure.of)?))
+    });
+    let metrics =
+        compare::metric_differences(&a.heads, &b.heads).into_iter().map(|(name, paired)| {
+            row(name, if is_span(name) { Unit::Span } else { Unit::Count }, &paired)
+        });
+    measures.chain(metrics).collect()
+}
+
+fn row(name: &str, unit: Unit, paired: &Paired) -> Difference {
+    let Paired { pairs, mean_a, mean_b, mean, interval, direction } = *paired;
+    let interval = interval.map(|[low, high]| Interval { low, high });
+    let verdict = match direction {
+        Direction::Same => Verdict::Same,
+        Direction::Higher => Verdict::Higher,
+        Direction::Lower => Verdict::Lower,
+        Direction::NotDistinguishable => Verdict::NotDistinguishable,
+        Direction::TooFew => Verdict::TooFew,
+    };
+    Difference { name: name.to_owned(), unit, pairs, mean_a, mean_b, mean, interval, verdict }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_change_is_relative_to_the_mean_of_a() {
+        for (mean_a, change) in [(0.75, Some(1.58 / 0.75)), (0.0, None)] {
+            let (mean, direction) = (1.58, Direction::TooFew);
+            let paired =
+                Paired { pairs: 1, mean_a, mean_b: mean_a + mean, mean, interval: None, direction };
+            assert_eq!(row("a test", Unit::Count, &paired).relative(mean), change);
+        }
+    }
+}

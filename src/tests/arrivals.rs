@@ -1,0 +1,79 @@
+//! Checks `Arrivals` against the calls that Raft clients receive.
+
+use rehearsal_experiments::compare::Arrivals;
+use rehearsal_protocols::catalog::CATALOG;
+use rehearsal_scenarios::{Loaded, Request, load_all_text};
+use rehearsal_sim::plan::Watch;
+use rehearsal_sim::record::RowKind;
+
+const RAFT: &str = "protocol = \"raft\"\nduration = \"4s\"\n[cluster]\nservers = 5\n\
+                    clients = 3\n[workload]\nrate = \"200/s\"\nstart = \"500ms\"\n\
+                    mix = { get = 0.5, put = 0.4, cas = 0.1 }\n";
+
+fn points(text: &str, axes: &[&str]) -> Vec<Loaded> {
+    let axes: Vec<String> = axes.iter().map(|axis| (*axis).to_owned()).collect();
+    let request = Request { matrix: &axes, ..Request::of("a test") };
+    let variants = load_all_text(text.as_bytes(), &request, CATALOG);
+    variants.unwrap_or_else(|report| panic!("{report}")).points
+}
+
+/// What was called: when, on whom, and which operation with which key. The values written are
+/// left out: a compare-and-set expects what an earlier answer said.
+fn calls(loaded: &Loaded, seed: u64) -> Vec<(u64, String, String)> {
+    let record = (loaded.entry.run)(&loaded.plan, seed, &Watch::TRACED);
+    let called = record.trace.rows().filter(|row| row.kind == RowKind::Call);
+    let of = |row: rehearsal_sim::record::Row<'_>| {
+        let node = row.node.expect("a call is made on a node") as usize;
+        (row.at_ns, record.nodes[node].name.clone(), asked(&row.text()))
+    };
+    called.map(of).collect()
+}
+
+/// `call 7: put(k3, 8)` as `put(k3`.
+fn asked(text: &str) -> String {
+    let (_, operation) = text.split_once(": ").expect("a call and its operation");
+    operation.split([',', ')']).next().unwrap_or_default().to_owned()
+}
+
+#[test]
+fn every_point_is_asked_the_same_when_the_workload_is_the_same() {
+    let fault = "[[fault]]\nat = \"2s\"\ncrash = \"leader\"\n";
+    let all = points(
+        &format!("{RAFT}{fault}"),
+        &["cluster.servers=3,7", "network.loss=0,0.2", "raft.heartbeat=20ms,60ms"],
+    );
+    assert_eq!(all.len(), 8);
+    assert_eq!(Arrivals::of(&all), Arrivals { same: true, because: vec![] });
+    for seed in 1..=2 {
+        let first = calls(&all[0], seed);
+        assert!(first.len() > 500, "{} calls", first.len());
+        assert!(first.iter().any(|(_, _, asked)| asked.starts_with("cas(k")));
+        for other in &all[1..] {
+            let same = first == calls(other, seed);
+            assert!(same, "seed {seed}: {} is asked something else", other.plan.title);
+        }
+    }
+    assert!(calls(&all[0], 1) != calls(&all[0], 2), "seeds differ");
+}
+
+#[test]
+fn what_changes_the_arrivals_is_named() {
+    for (axis, reason) in [
+        ("workload.rate=200/s,100/s", "the load is another"),
+        ("workload.keys=10,20", "the keys are drawn from another law"),
+        ("workload.mix={ get = 1 },{ put = 1 }", "the mix of operations is another"),
+        ("workload.start=1s,2s", "operations are called in another part of the run"),
+        ("duration=4s,5s", "operations are called in another part of the run"),
+        ("cluster.clients=3,4", "other nodes take the calls"),
+    ] {
+        let all = points(RAFT, &[axis]);
+        let arrivals = Arrivals::of(&all);
+        assert_eq!(arrivals, Arrivals { same: false, because: vec![reason] }, "{axis}");
+        assert!(calls(&all[0], 1) != calls(&all[1], 1), "{axis}");
+        assert!(arrivals.sentence("every point").contains(reason));
+    }
+    let closed = RAFT.replace("rate = \"200/s\"", "think = \"10ms\"");
+    assert!(!Arrivals::of(&points(&closed, &["network.loss=0,0.1"])).same);
+    let stop = points(RAFT, &["workload.stop=4s,9s"]);
+    assert!(Arrivals::of(&stop).same, "both end with the run");
+}

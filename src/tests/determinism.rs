@@ -1,0 +1,85 @@
+//! The determinism check on records of a bundled protocol.
+
+use rehearsal_experiments::determinism::{check, compare};
+use rehearsal_protocols::catalog::CATALOG;
+use rehearsal_scenarios::{Loaded, Request, load_text};
+use rehearsal_sim::plan::Watch;
+use rehearsal_sim::record::{Judgement, Record, Violation, ViolationKind};
+
+fn loaded() -> Loaded {
+    let text = b"protocol = \"ping\"\nduration = \"1s\"\n[workload]\nrate = \"10/s\"\n";
+    load_text(text, &Request::of("a test"), CATALOG).expect("it is valid")
+}
+
+/// Compares a run with one that was tampered with.
+fn found(tamper: impl Fn(&mut Record), watch: &Watch) -> Violation {
+    let loaded = loaded();
+    let run = || (loaded.entry.run)(&loaded.plan, 1, watch);
+    let (mut record, mut other) = (run(), run());
+    compare(&mut record, &other);
+    assert_eq!(record.head.violations, [], "two equal runs");
+    tamper(&mut other);
+    compare(&mut record, &other);
+    assert_eq!(record.head.verdict, Judgement::Fail);
+    let [violation] = &record.head.violations[..] else { panic!("one violation") };
+    assert_eq!(violation.kind, ViolationKind::Nondeterminism);
+    violation.clone()
+}
+
+fn details(violation: &Violation) -> &[String] {
+    &violation.explanation.as_ref().expect("both sides are told").details
+}
+
+/// A protocol that answers by a hash of its address, say, does the same events at the same
+/// times: only the contents differ, and the trace has them.
+#[test]
+fn what_differs_behind_equal_digests_is_seen() {
+    let long = "x".repeat(500);
+    let said = found(
+        |other| {
+            let mut rows = other.trace.to_rows();
+            let row = rows.last_mut().expect("something happened");
+            row.text = format!("Pong token=666 {long}");
+            other.trace = rows.into_iter().collect();
+        },
+        &Watch::TRACED,
+    );
+    assert!(said.message.contains("Pong token=666"), "{}", said.message);
+    let lines = details(&said);
+    assert_eq!(lines.iter().filter(|line| line.starts_with("both: ")).count(), 10);
+    assert!(lines[10].starts_with("first:  ") && lines[11].starts_with("second: "));
+    assert_eq!(lines.len(), 12);
+    assert!(lines.iter().all(|line| line.chars().count() < 200), "{lines:#?}");
+}
+
+#[test]
+fn a_run_that_ends_early_is_seen() {
+    let cut = |other: &mut Record| other.trace = other.trace.stretch(0..20);
+    let said = found(cut, &Watch::TRACED);
+    assert!(said.message.ends_with("the other \"nothing more happens\""), "{}", said.message);
+}
+
+#[test]
+fn what_was_measured_is_compared_and_named() {
+    let count = |other: &mut Record| {
+        other.head.metrics.insert("retries".into(), 7);
+    };
+    for watch in [Watch::QUIET, Watch::TRACED] {
+        let said = found(count, &watch);
+        let both = "one says \"head.metrics.retries is 0\", the other \"metrics.retries is 7\"";
+        let both = both.replace("head.", "");
+        assert!(said.message.ends_with(&both), "{}", said.message);
+    }
+    let digest = |other: &mut Record| other.head.digest = "0123456789abcdef".to_owned();
+    let said = found(digest, &Watch::QUIET);
+    assert!(said.message.contains("the digest is 0123456789abcdef"), "{}", said.message);
+}
+
+#[test]
+fn runs_that_agree_are_left_alone() {
+    let loaded = loaded();
+    let mut record = (loaded.entry.run)(&loaded.plan, 1, &Watch::TRACED);
+    let before = record.clone();
+    check(&loaded, &mut record, &Watch::TRACED, |_| Box::new(())).expect("nothing of ours panics");
+    assert_eq!(record, before);
+}
