@@ -1,7 +1,7 @@
 //! What a failure prints: the property, its source, when and where, the last steps, and a command
 //! line that shows it again.
 
-use crate::support::{Place, Said, behind, words};
+use crate::support::{Place, behind, words};
 
 fn digest(text: &str) -> &str {
     let line = text.lines().find(|line| line.contains(" · digest ")).expect("a digest");
@@ -70,7 +70,7 @@ fn the_reproduce_line_holds_in_a_shell() {
     let binary = std::path::Path::new(env!("CARGO_BIN_EXE_rehearsal")).parent().unwrap();
     let script = format!("PATH='{}' {line}", binary.display());
     let mut shell = place.program(std::path::Path::new("/bin/sh"), &["-c", &script]);
-    let again = Said::of(&shell.output().unwrap()).exits(1);
+    let again = crate::support::Said::of(&shell.output().unwrap()).exits(1);
     assert_eq!(digest(&again.out), digest(&said.out));
 }
 
