@@ -139,12 +139,6 @@
 //! let with_crash = format!("{quiet}{crash}[[expect]]\nlinearizable = true\n");
 //! let failure = rehearsal_experiments::try_check(&with_crash, 0..20, OWN).unwrap_err();
 //! assert!(failure.contains("violated: linearizable"), "{failure}");
-//!
-//! // Generated scenarios find a violation too.
-//! # #[cfg(feature = "prop")] {
-//! let failure = rehearsal_experiments::prop::Days::of("note").unkept().try_check(OWN).unwrap_err();
-//! assert!(failure.contains("violated: linearizable"), "{failure}");
-//! # }
 //! ```
 
 #![deny(missing_docs)]

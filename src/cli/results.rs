@@ -1,6 +1,7 @@
 //! The folder of a run's results: written aside, then renamed, so that nothing half-written is ever
 //! found under its name.
 
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::io::{self, ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
@@ -32,7 +33,7 @@ pub(crate) struct Output<'a> {
     #[serde(flatten)]
     head: &'a Head,
     /// Relative to the results folder, sorted.
-    files: &'a [String],
+    files: &'a BTreeSet<&'a str>,
     host: Host,
 }
 
@@ -138,9 +139,8 @@ impl Shelf {
         if !trace.is_empty() {
             files.push(("trace.txt", trace.into_bytes()));
         }
-        let mut names: Vec<String> = files.iter().map(|(name, _)| (*name).to_owned()).collect();
-        names.push("run.json".to_owned());
-        names.sort();
+        let mut names = BTreeSet::new();
+        names.extend(files.iter().map(|(name, _)| *name).chain(["run.json"]));
         let json = json(record, &names, host);
         files.push(("run.json", format!("{json}\n").into_bytes()));
         interrupt::hold(|| self.write(&leaf, &files)).map_err(|error| self.unwritable(&error))?;
@@ -272,7 +272,7 @@ fn unique() -> String {
 }
 
 /// The JSON object of a run.
-pub(crate) fn json(record: &Record, files: &[String], host: Host) -> String {
+pub(crate) fn json(record: &Record, files: &BTreeSet<&str>, host: Host) -> String {
     serde_json::to_string(&Output { head: &record.head, files, host })
         .expect("a record is plain data")
 }

@@ -98,7 +98,8 @@ impl Tally {
         if found == 1 {
             self.found.push(seed);
         }
-        let broke: BTreeMap<String, ViolationKind> = row.broke.into_iter().collect();
+        let mut broke = BTreeMap::new();
+        broke.extend(row.broke);
         for (property, kind) in broke {
             self.caught_by.entry(property).or_insert((kind, 0)).1 += 1;
         }

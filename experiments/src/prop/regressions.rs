@@ -32,7 +32,7 @@ pub(super) fn replay(folder: &Path, protocol: &str, catalog: &[Entry]) -> Result
     Ok(())
 }
 
-/// Keeps a day, and says so at the end of what is told of it.
+/// Saves a failing scenario and adds its path to the failure message.
 pub(super) fn keep(
     folder: &Path,
     protocol: &str,

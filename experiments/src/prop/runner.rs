@@ -252,7 +252,7 @@ struct Found {
     property: Option<String>,
     /// The scenario, as small as it goes.
     text: String,
-    /// What is told of it.
+    /// The failure message.
     failure: String,
 }
 

@@ -46,7 +46,8 @@ pub(super) fn find<E>(
     let mut first: Vec<usize> =
         (0..FIRST_LOOK).map(|place| last * place / (FIRST_LOOK - 1)).collect();
     first.dedup();
-    let mut known: BTreeMap<usize, Answer> = first.iter().copied().zip(ask(&first)?).collect();
+    let mut known = BTreeMap::new();
+    known.extend(first.iter().copied().zip(ask(&first)?));
     let decided: Vec<(usize, Answer)> = known
         .iter()
         .map(|(at, answer)| (*at, *answer))

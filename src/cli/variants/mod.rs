@@ -195,7 +195,9 @@ impl Told {
 fn medians(variant: &Variant) -> BTreeMap<String, i64> {
     let names = compare::metric_names(&variant.heads);
     let median = |name: &str| Some((name.to_owned(), variant.median(name)?));
-    names.into_iter().filter_map(median).collect()
+    let mut medians = BTreeMap::new();
+    medians.extend(names.into_iter().filter_map(median));
+    medians
 }
 
 /// Writes the page of a comparison and its numbers as `output` into `<kind>-<key>/`, and prints the
