@@ -16,6 +16,7 @@ mod mistakes;
 mod outputs;
 mod own_catalog;
 mod pipes;
+mod released;
 mod replay;
 mod report;
 mod results;

@@ -16,6 +16,7 @@ mod markdown;
 mod negative_controls;
 #[cfg(unix)]
 mod newcomer;
+mod packages;
 mod properties;
 mod rehearsals;
 mod scenarios;

@@ -2,7 +2,6 @@
 
 use std::borrow::Cow;
 use std::fs;
-use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -12,6 +11,7 @@ use rehearsal::scenarios::library::{self, Bundled};
 use rehearsal::scenarios::{Loaded, Request, load_all, load_text};
 use rehearsal::sim::plan::{Plan, Watch};
 use rehearsal::sim::record::{Judgement, Record};
+pub(crate) use rehearsal_test_support::path_or_skip;
 
 /// The folder of the repository.
 pub(crate) fn root() -> &'static Path {
@@ -23,16 +23,6 @@ pub(crate) fn program() -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_rehearsal"));
     command.env("NO_COLOR", "1");
     command
-}
-
-/// The path in an environment variable. If it is unset, reports that the test is skipped.
-pub(crate) fn path_or_skip(variable: &str) -> Option<PathBuf> {
-    let path = std::env::var_os(variable).map(PathBuf::from);
-    if path.is_none() {
-        // Unlike `eprintln!`, this is not captured by the test harness.
-        let _ = writeln!(std::io::stderr(), "skipped: {variable} is not set");
-    }
-    path
 }
 
 /// A bundled scenario with settings changed: every point of its matrix, or itself where it has none.
