@@ -15,11 +15,11 @@ mod memory;
 mod workloads;
 
 use clap::Parser;
+use rehearsal_test_support::bench::say;
 use serde::Serialize;
 
 use measure::{Effort, cost};
 use memory::Pending;
-use rehearsal_test_support::bench::say;
 use workloads::{Contest, Workload};
 
 /// Measures what the engine costs per event, against a bare loop.

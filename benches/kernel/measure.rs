@@ -3,8 +3,9 @@
 
 use std::time::Duration;
 
-use crate::workloads::{Contest, Side};
 use rehearsal_test_support::bench::thread_time;
+
+use crate::workloads::{Contest, Side};
 
 /// How long to measure.
 #[derive(Clone, Copy, Debug)]

@@ -3,13 +3,13 @@
 //! The picture stands alone, with its colours in it, so that a document can show it.
 
 use maud::{Markup, PreEscaped, html};
+use rehearsal_core::sort::CompactSort;
 
 use crate::chart::axis::Axis;
 use crate::chart::frame::{self, EndLabel};
 use crate::chart::lines::{self, FOOT, Line};
 use crate::chart::{VARIANTS, WIDTH, X0, X1};
 use crate::format::px;
-use rehearsal_core::sort::CompactSort;
 
 const TOP: u32 = 30;
 const HEIGHT: u32 = 260;

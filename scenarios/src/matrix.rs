@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use rehearsal_core::sort::CompactSort;
 use serde_json::Value;
 
 use crate::diagnose;
@@ -98,7 +99,7 @@ fn collect(
     findings: &mut Vec<Finding>,
 ) {
     let mut entries: Vec<_> = table.iter().collect();
-    entries.sort_by_key(|(_, value)| value.key.start);
+    entries.compact_sort_by_key(|(_, value)| value.key.start);
     for (key, value) in entries {
         let Some(path) = Path::parse(key).map(|path| at.join(&path)) else {
             findings.push(diagnose::set_bad_key(value.key.clone()));
@@ -134,7 +135,7 @@ pub(crate) fn take(
         axes.push(Written { path, key: value.key.clone(), values });
     }
     // What a file builds on was read after it and comes before it.
-    axes.sort_by_key(|axis| (Reverse(axis.key.source), axis.key.start));
+    axes.compact_sort_by_key(|axis| (Reverse(axis.key.source), axis.key.start));
     for flag in flags {
         let Some(axis) = flagged(sources, flag, findings) else { continue };
         site.get_or_insert_with(|| axis.key.clone());

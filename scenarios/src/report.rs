@@ -8,6 +8,7 @@ use annotate_snippets::renderer::DecorStyle;
 use annotate_snippets::{
     Annotation, AnnotationKind, Group, Level, Renderer, Snippet, normalize_untrusted_str,
 };
+use rehearsal_core::sort::CompactSort;
 
 use crate::source::{Site, Sources};
 
@@ -130,7 +131,7 @@ pub struct Report {
 impl Report {
     /// Findings in the order of the texts; the worst ones first where they share a place.
     pub(crate) fn new(sources: Sources, mut findings: Vec<Finding>) -> Report {
-        findings.sort_by(|a, b| (&a.0.site, a.0.severity).cmp(&(&b.0.site, b.0.severity)));
+        findings.compact_sort_by(|a, b| (&a.0.site, a.0.severity).cmp(&(&b.0.site, b.0.severity)));
         findings.dedup();
         Report { sources, findings }
     }

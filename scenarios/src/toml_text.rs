@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use rehearsal_core::sort::CompactSort;
 use serde_json::{Map, Value};
 use toml_writer::{
     ToTomlKey, ToTomlValue, TomlKey, TomlKeyBuilder, TomlStringBuilder, TomlWrite, WriteTomlValue,
@@ -93,7 +94,9 @@ pub(crate) fn ordered<'a>(
     unlisted: usize,
 ) -> Vec<(&'a str, &'a Value)> {
     let mut entries: Vec<_> = table.iter().map(|(name, value)| (name.as_str(), value)).collect();
-    entries.sort_by_key(|(name, _)| order.iter().position(|key| key == name).unwrap_or(unlisted));
+    entries.compact_sort_by_key(|(name, _)| {
+        order.iter().position(|key| key == name).unwrap_or(unlisted)
+    });
     entries
 }
 

@@ -99,7 +99,9 @@ fn only_the_histogram_reaches_num_traits() {
 /// Otherwise a dev-dependency has enabled a feature, and the tests rebuild everything that uses it.
 #[test]
 fn the_tests_reuse_the_build_of_the_program() {
-    let features = |edges| cargo(&format!("tree --locked --prefix none --no-dedupe -f {{p}}:{{f}} -e {edges}"));
+    let features = |edges| {
+        cargo(&format!("tree --locked --prefix none --no-dedupe -f {{p}}:{{f}} -e {edges}"))
+    };
     let (program, tests) = (features("normal,build"), features("normal,build,dev"));
     let tests: BTreeSet<&str> = tests.lines().collect();
     let rebuilt: BTreeSet<&str> = program.lines().filter(|line| !tests.contains(line)).collect();
@@ -112,7 +114,8 @@ fn every_package_ships_the_licences_and_a_readme() {
         let folder = Path::new(package["manifest_path"].as_str().unwrap()).parent().unwrap();
         assert!(folder.join("README.md").is_file(), "{} has no README", package["name"]);
         for licence in ["LICENSE-APACHE", "LICENSE-MIT"] {
-            let is_same = fs::read(folder.join(licence)).ok() == fs::read(root().join(licence)).ok();
+            let is_same =
+                fs::read(folder.join(licence)).ok() == fs::read(root().join(licence)).ok();
             assert!(is_same, "{} needs a copy of {licence}", package["name"]);
         }
     }

@@ -3,10 +3,10 @@
 use std::ops::Range;
 
 use plotters::coord::ranged1d::{KeyPointHint, NoDefaultFormatting, Ranged, ValueFormatter};
+use rehearsal_core::sort::CompactSort;
 
 use super::{FONT, WIDTH, X0, X1};
 use crate::format;
-use rehearsal_core::sort::CompactSort;
 
 const SECOND: u64 = 1_000_000_000;
 /// The room for a label left of the axis.

@@ -8,12 +8,12 @@
 //! ```
 
 use maud::{Markup, html};
+use rehearsal_core::sort::CompactSort;
 use rehearsal_sim::record::FaultBand;
 
 use super::axis::{Axis, real};
 use super::{SMALL, X0, X1};
 use crate::format::{self, fit, px, text_width};
-use rehearsal_core::sort::CompactSort;
 
 /// The height of a row of bars.
 const ROW: f64 = 17.0;

@@ -2,6 +2,7 @@
 //! the first violation, and labels at the ends of lines.
 
 use maud::{Markup, PreEscaped, html};
+use rehearsal_core::sort::CompactSort;
 use rehearsal_sim::record::{FaultBand, Record, StageChange, Violation, ViolationKind};
 
 use super::axis::{Axis, real};
@@ -9,7 +10,6 @@ use super::bands::Bands;
 use super::lines::{self, FOOT, Line};
 use super::{FONT, Hue, RIGHT, SMALL, WIDTH, X0, X1};
 use crate::format::{self, fit, px, text_width};
-use rehearsal_core::sort::CompactSort;
 
 /// Between the lanes and the plot.
 const LANES_GAP: f64 = 12.0;

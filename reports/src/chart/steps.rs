@@ -1,8 +1,9 @@
 //! Counts per bucket as steps. Straight lines between buckets would draw slopes across the edges
 //! of faults that never happened.
 
-use super::axis::real;
 use rehearsal_core::sort::CompactSort;
+
+use super::axis::real;
 
 /// Pieces of a line: gaps lie between them.
 pub(crate) type Pieces = Vec<Vec<(f64, f64)>>;

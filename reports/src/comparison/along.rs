@@ -1,6 +1,7 @@
 //! Measures along an axis of the matrix: what becomes of them when one setting changes.
 
 use maud::{Markup, PreEscaped, html};
+use rehearsal_core::sort::CompactSort;
 use rehearsal_sim::time::{Span, SpanRange};
 
 use super::measure::{Measure, Spread, Unit, measure};
@@ -11,7 +12,6 @@ use crate::chart::lines::{self, FOOT, Line};
 use crate::chart::spread::{self, Spread as Band};
 use crate::chart::{Hue, VARIANTS, X0, X1};
 use crate::format::px;
-use rehearsal_core::sort::CompactSort;
 
 const TOP: u32 = 10;
 const HEIGHT: u32 = 150;

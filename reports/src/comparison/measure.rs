@@ -1,9 +1,9 @@
 //! What is measured of every run of a comparison, and what many runs together say about it.
 
+use rehearsal_core::sort::CompactSort;
 use rehearsal_sim::record::Head;
 
 use crate::format;
-use rehearsal_core::sort::CompactSort;
 
 /// One number of a run.
 #[derive(Clone, Copy, Debug)]

@@ -7,13 +7,13 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
+use rehearsal_core::sort::CompactSort;
 use rehearsal_sim::record::{Health, Record, Row, RowKind, StandingChange};
 
 use super::small;
 use crate::chart::axis::real;
 use crate::format::{px, text_width};
 use crate::plot::standings::{Ranks, epoch_class};
-use rehearsal_core::sort::CompactSort;
 
 const WIDTH: u32 = 280;
 const HEIGHT: u32 = 180;

@@ -7,11 +7,11 @@
 mod table;
 
 use maud::{Markup, PreEscaped, html};
+use rehearsal_core::sort::CompactSort;
 use rehearsal_sim::record::{Head, Judgement};
 
 use crate::format::{count, plural};
 use crate::page::shell;
-use rehearsal_core::sort::CompactSort;
 
 const INDEX_STYLE: &str = include_str!("index.css");
 /// Sorts a table by the column whose head is pressed; without it the page only lacks that.

@@ -1,11 +1,11 @@
 //! Where everything goes: instants side by side, clients one below the other, and no text on
 //! another.
 
+use rehearsal_core::sort::CompactSort;
 use rehearsal_sim::check::Explanation;
 
 use super::{FONT, Words};
 use crate::format::{fit, text_width};
-use rehearsal_core::sort::CompactSort;
 
 /// The size of the picture.
 pub(super) const WIDTH: f64 = 1000.0;

@@ -1,12 +1,12 @@
 //! What was broken: the property, the story, and the last steps that led to it.
 
 use maud::{Markup, html};
+use rehearsal_core::sort::CompactSort;
 use rehearsal_sim::record::{Record, Row, RowKind, Trace, TraceRow, Violation, ViolationKind};
 
 use super::{Reproduce, commands};
 use crate::format::{instant, plural};
 use crate::order;
-use rehearsal_core::sort::CompactSort;
 
 /// This many rows of the trace are shown.
 const ROWS: usize = 10;

@@ -2,6 +2,7 @@
 //! a while.
 
 use maud::{Markup, html};
+use rehearsal_core::sort::CompactSort;
 use rehearsal_sim::metrics::is_span;
 use rehearsal_sim::record::{Course, Record, StageChange};
 
@@ -11,7 +12,6 @@ use crate::chart::axis::real;
 use crate::chart::frame::TimeFrame;
 use crate::chart::{SMALL, VARIANTS, X0, X1};
 use crate::format::{self, px, text_width};
-use rehearsal_core::sort::CompactSort;
 
 /// More rows of stages can not be told apart.
 const MOST_ROWS: usize = 40;

@@ -1,6 +1,7 @@
 //! Latency by percentile on the axis of nines: each decade to the right is ten times rarer.
 
 use maud::{PreEscaped, html};
+use rehearsal_core::sort::CompactSort;
 use rehearsal_sim::record::{CurvePoint, Record};
 
 use super::{ALL_ZERO, Drawing, SOME_ZERO, is_without_calls};
@@ -8,7 +9,6 @@ use crate::chart::axis::{Axis, real};
 use crate::chart::lines::{self, FOOT, Line};
 use crate::chart::{FONT, Hue, X0, X1, frame};
 use crate::format::{self, px, text_width};
-use rehearsal_core::sort::CompactSort;
 
 const TOP: u32 = 24;
 const HEIGHT: u32 = 250;

@@ -2,6 +2,7 @@
 //! number, crashes as gaps, pauses as zigzags.
 
 use maud::{Markup, html};
+use rehearsal_core::sort::CompactSort;
 use rehearsal_sim::record::{Health, Record, StandingChange};
 
 use super::{Drawing, ENDED_AT_ZERO};
@@ -9,7 +10,6 @@ use crate::chart::axis::{Axis, real};
 use crate::chart::frame::{TimeFrame, TimePlot, ceil};
 use crate::chart::{SMALL, X0, X1};
 use crate::format::{self, fit, px, text_width};
-use rehearsal_core::sort::CompactSort;
 
 /// No more pieces than this are drawn: those that stand close together become one grey block.
 const MOST_PIECES: usize = 1200;

@@ -7,11 +7,11 @@
 
 use std::collections::BTreeMap;
 
+use rehearsal_core::sort::CompactSort;
 use rehearsal_sim::record::{Record, Row, RowKind};
 use serde_json::{Value, json};
 
 use super::{Selection, kind_of_message, message, name};
-use rehearsal_core::sort::CompactSort;
 
 /// The process.
 const RUN: u32 = 1;

@@ -3,11 +3,11 @@
 
 use std::fmt::Write as _;
 
+use rehearsal_core::sort::CompactSort;
 use rehearsal_sim::record::{Record, Row, RowKind};
 use rehearsal_sim::time::SimTime;
 
 use super::{Selection, contents, message, name, one_line};
-use rehearsal_core::sort::CompactSort;
 
 /// The width of a line.
 const WIDTH: usize = 120;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use rehearsal_core::sort::CompactSort;
 use rehearsal_sim::catalog::{Entry, WORLD_METRICS};
 use rehearsal_sim::plan::{Expect, Expectation, PlannedNode};
 use rehearsal_sim::time::Span;
@@ -85,7 +86,7 @@ fn one(
         .flat_map(|t| t.keys())
         .filter(|key| !BESIDE.contains(&key.as_str()))
         .collect();
-    keys.sort_by_key(|key| desk.key_site(&at.key(key)));
+    keys.compact_sort_by_key(|key| desk.key_site(&at.key(key)));
     let named: BTreeSet<String> = keys
         .iter()
         .filter(|key| invariants.contains(&key.as_str()))

@@ -3,6 +3,7 @@
 //! Only what is certain is an error. A node that may be down because "leader" or "followers"
 //! crashed is uncertain from then on, and whoever names it gets the benefit of the doubt.
 
+use rehearsal_core::sort::CompactSort;
 use rehearsal_sim::plan::{Fault, Target, When};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::time::SimTime;
@@ -44,7 +45,7 @@ pub(super) fn check(desk: &mut Desk<'_>, cast: &Cast, faults: &[Written]) {
     }
     let mut order: Vec<(SimTime, &Written)> =
         faults.iter().filter_map(|fault| Some((certain(fault)?, fault))).collect();
-    order.sort_by_key(|(at, _)| *at);
+    order.compact_sort_by_key(|(at, _)| *at);
     for (at, fault) in order {
         for node in &mut down {
             node.take_if(|down| down.until.is_some_and(|until| until <= at));

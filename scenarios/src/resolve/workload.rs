@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use rehearsal_core::sort::CompactSort;
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::law::{KeyLaw, Law};
 use rehearsal_sim::plan::{HotKeys, Load, Workload};
@@ -247,7 +248,7 @@ fn mix(
     if desk.findings.len() > before {
         return None;
     }
-    weights.sort_by_key(|(index, _)| *index);
+    weights.compact_sort_by_key(|(index, _)| *index);
     match whole_weights(&weights) {
         Some(weights) if weights.is_empty() => {
             desk.say(diagnose::mix_of_nothing(desk.site(path)));

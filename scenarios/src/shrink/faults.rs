@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use rehearsal_core::sort::CompactSort;
 use rehearsal_sim::time::Span;
 use serde_json::{Map, Value, json};
 
@@ -199,7 +200,7 @@ fn fuse(
     }
     let faults = bench.best.draft.faults();
     let mut ones: Vec<usize> = (0..faults.len()).filter(|at| is_one(&faults[*at])).collect();
-    ones.sort_by_key(|at| window(&faults[*at]));
+    ones.compact_sort_by_key(|at| window(&faults[*at]));
     let ones = &ones[from..to];
     let windows = || ones.iter().filter_map(|at| window(&faults[*at]));
     let begin = windows().map(|(begin, _)| begin).min().unwrap_or_default();
@@ -292,14 +293,14 @@ fn joined(one: &Value, other: &Value) -> Option<Value> {
             }
         }
     }
-    all.sort_by_key(|name| (name.len(), *name));
+    all.compact_sort_by_key(|name| (name.len(), *name));
     Some(if let [only] = all[..] { json!(only) } else { json!(all) })
 }
 
 /// The faults stand in the order in which they strike.
 pub(super) fn in_order(bench: &mut Bench<'_>) {
     let mut faults = bench.best.draft.faults();
-    faults.sort_by_key(|fault| fault.get("at").and_then(span).map(|at| at.0));
+    faults.compact_sort_by_key(|fault| fault.get("at").and_then(span).map(|at| at.0));
     let draft = bench.best.draft.with_faults(faults);
     bench.attempt(&draft);
 }

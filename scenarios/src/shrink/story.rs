@@ -1,6 +1,7 @@
 //! What happened in a run, in a dozen sentences: the faults, who led, the last steps that led to the
 //! violation, and the violation itself.
 
+use rehearsal_core::sort::CompactSort;
 use rehearsal_sim::record::{Health, Record, Row, RowKind, Violation};
 use rehearsal_sim::time::Span;
 
@@ -38,7 +39,7 @@ pub(super) fn tell(record: &Record, violation: &Violation) -> Vec<String> {
     clauses.extend(leaders(record));
     clauses.extend(causes(record, violation));
     clauses.retain(|clause| clause.at_ns <= violation.at_ns);
-    clauses.sort_by_key(|clause| (clause.at_ns, clause.place));
+    clauses.compact_sort_by_key(|clause| (clause.at_ns, clause.place));
     clauses.dedup_by(|one, other| one.text == other.text && one.at_ns == other.at_ns);
     let mut sentences = sentences(&clauses);
     let mut left_out = 0;

@@ -4,9 +4,10 @@
 
 use std::fmt;
 
-use super::problem::{Problems, about};
 use rehearsal_core::history::{Call, History};
 use rehearsal_core::service::Outcome;
+
+use super::problem::{Problems, about};
 
 /// What may be asked of a bank.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]

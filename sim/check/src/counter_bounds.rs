@@ -1,11 +1,11 @@
 //! A counter, judged by bounds on each read (Jepsen's `counter`).
 
+use rehearsal_core::history::{CallId, History};
+use rehearsal_core::service::{Outcome, Sequential};
 use serde::Serialize;
 
 use super::words::{Said, acts, blame};
 use super::{Act, Verdict};
-use rehearsal_core::history::{CallId, History};
-use rehearsal_core::service::{Outcome, Sequential};
 
 /// What the reads of a counter found.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rehearsal_core::history::History;
+use rehearsal_core::service::{Outcome, Sequential};
 use serde::Serialize;
 
 use super::words::{Said, acts, blame, count, list};
 use super::{Act, Verdict};
-use rehearsal_core::history::History;
-use rehearsal_core::service::{Outcome, Sequential};
 
 /// What became of the elements of a set, by its last read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -4,13 +4,14 @@
 
 use std::collections::BTreeMap;
 
-use super::model::{SetOp, SetReply};
-use super::problem::{Problems, about};
-use super::transactions::{Micro, Transaction, Transactions};
 use rehearsal_core::history::{Call, History};
 use rehearsal_core::service::Outcome;
 use rehearsal_core::sort::CompactSort;
 use rehearsal_core::time::SimTime;
+
+use super::model::{SetOp, SetReply};
+use super::problem::{Problems, about};
+use super::transactions::{Micro, Transaction, Transactions};
 
 type TxnCall = Call<Transaction, Transaction>;
 

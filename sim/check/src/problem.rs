@@ -1,9 +1,10 @@
 //! What is wrong in a history by a name others use too.
 
-use super::{Bar, Explanation, Verdict};
 use rehearsal_core::history::Call;
 use rehearsal_core::service::Outcome;
 use rehearsal_core::sort::CompactSort;
+
+use super::{Bar, Explanation, Verdict};
 
 /// One kind of problem, with an example.
 #[derive(Clone, Debug, PartialEq, Eq)]

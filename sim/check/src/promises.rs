@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use super::act::{Mirror, without_reply};
 use rehearsal_core::service::{Accepts, Sequential};
+
+use super::act::{Mirror, without_reply};
 
 /// As many states of a model are compared with its acts at most.
 const COMPARED: usize = 500;

@@ -28,14 +28,18 @@ mod search;
 
 use std::collections::BTreeMap;
 
+use rehearsal_core::history::History;
+use rehearsal_core::service::{Operation, Outcome, Sequential, Service};
+use rehearsal_core::time::SimTime;
+
 use self::lines::Lines;
 use self::saturate::Saturated;
 use self::search::{Answer, Search};
 use super::words::{blame, line, text};
-use super::{Budget, Explanation, Verdict, linearizable_by};
-use rehearsal_core::history::{Call, History};
-use rehearsal_core::service::{Operation, Outcome, Sequential, Service};
-use rehearsal_core::time::SimTime;
+use super::{Budget, Explanation, Verdict};
+use crate::alike::alike;
+use crate::linearizable::check_objects;
+use crate::linearizable::erased::{Call, Model, erase, model};
 
 /// So many steps of saturation are taken as one configuration.
 const STEPS: u64 = 1000;
@@ -58,28 +62,37 @@ pub fn sequential_by<M: Sequential>(
     object: impl Fn(&M::Operation) -> u64,
     budget: Budget,
 ) -> Verdict {
-    let mut objects: BTreeMap<u64, Vec<_>> = BTreeMap::new();
-    for call in &history.calls {
-        objects.entry(object(&call.operation)).or_default().push(call);
-    }
+    let objects: Vec<u64> = history.calls.iter().map(|call| object(&call.operation)).collect();
+    let calls: Vec<Call> = history.calls.iter().map(erase).collect();
+    check(model::<M>(), &calls, &objects, budget)
+}
+
+/// Checks a history whose n-th call works on `objects[n]`.
+fn check(model: Model, calls: &[Call], objects: &[u64], budget: Budget) -> Verdict {
     let share = Budget { configurations: budget.configurations / SHARE };
-    if waits(history) && linearizable_by::<M>(history, &object, share) == Verdict::Pass {
+    if waits(calls)
+        && check_objects(model, objects, &|at| calls[at].clone(), share) == Verdict::Pass
+    {
         return Verdict::Pass;
     }
-    if objects.len() > 1 {
-        for calls in objects.values() {
-            if let Verdict::Fail(explanation) = judge::<M>(calls, &object, share) {
+    let lines =
+        |places: &[usize]| Lines::new(model, places.iter().map(|at| (&calls[*at], objects[*at])));
+    let all: Vec<usize> = (0..calls.len()).collect();
+    let by_object = alike(all.clone(), &|a, b| objects[a].cmp(&objects[b]));
+    if by_object.len() > 1 {
+        for places in &by_object {
+            if let Verdict::Fail(explanation) = find_order(&lines(places), share) {
                 return Verdict::Fail(explanation);
             }
         }
     }
-    judge::<M>(&history.calls.iter().collect::<Vec<_>>(), &object, budget)
+    find_order(&lines(&all), budget)
 }
 
 /// Whether every client waits for the end of an operation before it calls the next one.
-fn waits<O, R>(history: &History<O, R>) -> bool {
+fn waits(calls: &[Call]) -> bool {
     let mut ends: BTreeMap<u32, SimTime> = BTreeMap::new();
-    history.calls.iter().all(|call| {
+    calls.iter().all(|call| {
         let is_apart = ends.get(&call.client).is_none_or(|ended| *ended < call.called);
         if matches!(call.outcome, Outcome::Ok(_)) {
             ends.insert(call.client, call.ended.unwrap_or(SimTime(u64::MAX)));
@@ -88,14 +101,9 @@ fn waits<O, R>(history: &History<O, R>) -> bool {
     })
 }
 
-fn judge<M: Sequential>(
-    calls: &[&Call<M::Operation, M::Reply>],
-    object: &impl Fn(&M::Operation) -> u64,
-    budget: Budget,
-) -> Verdict {
-    let lines = Lines::<M>::new(calls, object);
-    let before = match saturate::saturate(&lines, budget.configurations.saturating_mul(STEPS)) {
-        Saturated::Cycle(cycle) => return Verdict::Fail(explain_cycle(&lines, &cycle)),
+fn find_order(lines: &Lines, budget: Budget) -> Verdict {
+    let before = match saturate::saturate(lines, budget.configurations.saturating_mul(STEPS)) {
+        Saturated::Cycle(cycle) => return Verdict::Fail(explain_cycle(lines, &cycle)),
         Saturated::Nowhere(read) => {
             let call = lines.ops[read].call;
             let sentence = format!(
@@ -108,11 +116,11 @@ fn judge<M: Sequential>(
         Saturated::Order(before) => Some(before),
         Saturated::Unknown => None,
     };
-    let found = Search::new(&lines, before.as_ref(), budget).run();
+    let found = Search::new(lines, before.as_ref(), budget).run();
     let must = lines.must();
     match found {
         Answer::Holds => Verdict::Pass,
-        Answer::Breaks { furthest, next } => Verdict::Fail(explain_end(&lines, furthest, &next)),
+        Answer::Breaks { furthest, next } => Verdict::Fail(explain_end(lines, furthest, &next)),
         Answer::Exhausted { furthest } => Verdict::Inconclusive(format!(
             "the budget of {} configurations ended before an order of {must} operations was found \
              or excluded; the furthest has {furthest}",
@@ -122,7 +130,7 @@ fn judge<M: Sequential>(
 }
 
 /// A circle of operations, each of which must come before the next.
-fn explain_cycle<M: Sequential>(lines: &Lines<M>, cycle: &[(usize, usize)]) -> Explanation {
+fn explain_cycle(lines: &Lines, cycle: &[(usize, usize)]) -> Explanation {
     let calls: Vec<_> = cycle.iter().map(|(from, _)| lines.ops[*from].call).collect();
     let mut story = Vec::new();
     for (at, (from, why)) in cycle.iter().enumerate() {
@@ -137,7 +145,7 @@ fn explain_cycle<M: Sequential>(lines: &Lines<M>, cycle: &[(usize, usize)]) -> E
             saturate::WHY[*why]
         ));
     }
-    let is_read = |call: &&&Call<M::Operation, M::Reply>| M::is_read(&call.operation);
+    let is_read = |call: &&&Call| lines.model.is_read(call.operation);
     let blamed = calls.iter().position(|call| is_read(&call)).unwrap_or(0);
     let shown: Vec<_> = calls[blamed..].iter().chain(&calls[..blamed]).copied().collect();
     blame(
@@ -148,7 +156,7 @@ fn explain_cycle<M: Sequential>(lines: &Lines<M>, cycle: &[(usize, usize)]) -> E
 }
 
 /// No order gets further than this.
-fn explain_end<M: Sequential>(lines: &Lines<M>, furthest: usize, next: &[usize]) -> Explanation {
+fn explain_end(lines: &Lines, furthest: usize, next: &[usize]) -> Explanation {
     let calls: Vec<_> = next.iter().map(|op| lines.ops[*op].call).collect();
     let names: Vec<String> =
         calls.iter().map(|call| format!("client{}'s {}", call.client, text(call))).collect();

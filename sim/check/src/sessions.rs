@@ -22,13 +22,13 @@ mod key;
 
 use std::collections::BTreeMap;
 
+use rehearsal_core::history::{Call, CallId, History};
+use rehearsal_core::service::Outcome;
 use serde::Serialize;
 
 use self::key::Key;
 use super::Verdict;
 use super::words::{blame, count};
-use rehearsal_core::history::{Call, CallId, History};
-use rehearsal_core::service::Outcome;
 
 /// What an operation does to a register.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use rehearsal_core::history::{Call, History};
+use rehearsal_core::service::{Outcome, Sequential};
 use rehearsal_core::sort::CompactSort;
+use rehearsal_core::time::{SimTime, Span};
 use serde::Serialize;
 
 use super::final_set::{added, is_growing};
 use super::words::{Said, acts, blame, count, list};
 use super::{Act, Verdict};
-use rehearsal_core::history::{Call, History};
-use rehearsal_core::service::{Outcome, Sequential};
-use rehearsal_core::time::{SimTime, Span};
 
 /// What became of the elements of a set over time.
 ///

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use rehearsal_core::history::{Call, History};
+use rehearsal_core::service::{Outcome, Sequential};
+use rehearsal_core::time::SimTime;
 use serde::Serialize;
 
 use super::words::{Said, acts, blame, count, list};
 use super::{Act, Verdict};
-use rehearsal_core::history::{Call, History};
-use rehearsal_core::service::{Outcome, Sequential};
-use rehearsal_core::time::SimTime;
 
 /// What became of the values of a queue. The lists are ascending, and have a value as often as it
 /// is concerned.

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 
+use rehearsal_core::history::{Call, History};
+use rehearsal_core::service::Outcome;
 use serde::Serialize;
 
 use super::Verdict;
 use super::words::{blame, count};
-use rehearsal_core::history::{Call, History};
-use rehearsal_core::service::Outcome;
 
 /// Which identifiers were handed out.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -1,9 +1,10 @@
 //! How checkers that blame single operations say it.
 
-use super::{Act, Bar, Explanation};
 use rehearsal_core::history::{Call, History};
 use rehearsal_core::service::{Outcome, Sequential};
 use rehearsal_core::sort::CompactSort;
+
+use super::{Act, Bar, Explanation};
 
 /// As many operations are drawn at most.
 const BARS: usize = 12;

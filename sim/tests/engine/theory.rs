@@ -5,10 +5,10 @@ use rehearsal_sim::law::Law;
 use rehearsal_sim::plan::Watch;
 use rehearsal_sim::record::{Record, RowKind};
 use rehearsal_sim::time::Span;
+use rehearsal_test_support::statistics::{REPLICATIONS, chi_square_tail, within};
 
 use crate::beacon::{BEACON, Config, beacon};
 use crate::plans::MS;
-use rehearsal_test_support::statistics::{REPLICATIONS, chi_square_tail, within};
 
 /// What is measured of a beacon, for every seed.
 fn replicate(

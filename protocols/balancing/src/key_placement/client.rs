@@ -2,16 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use rehearsal_protocols_common::hashing::bounded::capacities;
+use rehearsal_protocols_common::hashing::{self, Placement as _};
+use rehearsal_protocols_common::patience::wait;
+use rehearsal_protocols_common::roles::Role;
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::view::View;
 
 use super::table::{Table, choose, hash};
 use super::{Event, Fx, Get, Message, Timer, survey};
-use rehearsal_protocols_common::hashing::bounded::capacities;
-use rehearsal_protocols_common::hashing::{self, Placement as _};
-use rehearsal_protocols_common::patience::wait;
-use rehearsal_protocols_common::roles::Role;
 
 /// A client.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

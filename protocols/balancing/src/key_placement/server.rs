@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rehearsal_protocols_common::roles::Role;
 use rehearsal_sim::protocol::{NodeId, Survivor};
 use rehearsal_sim::view::View;
 
 use super::service::stored;
 use super::{Fx, Message, Timer};
-use rehearsal_protocols_common::roles::Role;
 
 /// A cache.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

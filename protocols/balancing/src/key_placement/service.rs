@@ -2,9 +2,8 @@
 
 use std::fmt;
 
-use rehearsal_sim::service::{Ask, Operation, Sequential, Service};
-
 use rehearsal_protocols_common::digest;
+use rehearsal_sim::service::{Ask, Operation, Sequential, Service};
 
 /// The only operation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -1,10 +1,11 @@
 //! How keys are spread: a count of places, without a message.
 
-use super::Fx;
-use super::table::{Table, choose, hash};
 use rehearsal_protocols_common::hashing::bounded::capacities;
 use rehearsal_protocols_common::hashing::{Placement as _, Server};
 use rehearsal_protocols_common::roles::Role;
+
+use super::Fx;
+use super::table::{Table, choose, hash};
 
 /// Places the keys of the survey one after the other and counts them. `places` has where they were at the last
 /// survey, and then where they are.

@@ -1,8 +1,5 @@
 //! Where keys are, as one client sees it.
 
-use rehearsal_sim::mutant;
-
-use super::{Algorithm, Bug, Fx};
 use rehearsal_protocols_common::digest;
 use rehearsal_protocols_common::hashing::choices::least_loaded;
 use rehearsal_protocols_common::hashing::jump::Jump;
@@ -12,6 +9,9 @@ use rehearsal_protocols_common::hashing::rendezvous::Rendezvous;
 use rehearsal_protocols_common::hashing::ring::Ring;
 use rehearsal_protocols_common::hashing::wrong::ShiftedModulo;
 use rehearsal_protocols_common::hashing::{Placement, Server};
+use rehearsal_sim::mutant;
+
+use super::{Algorithm, Bug, Fx};
 
 /// A placement of the algorithm that the scenario asks for.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -1,5 +1,6 @@
 //! A backend: servers with a queue, that answer whoever asked.
 
+use rehearsal_protocols_common::station::Station;
 use rehearsal_sim::prefetch;
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::time::LocalTime;
@@ -7,7 +8,6 @@ use rehearsal_sim::view::View;
 
 use super::message::{Message, Status, Timer};
 use super::{Deploy, Fx, Nodes, Policy};
-use rehearsal_protocols_common::station::Station;
 
 /// What a backend remembers.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

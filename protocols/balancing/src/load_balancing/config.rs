@@ -1,5 +1,6 @@
 //! The table `[load-balancing]`.
 
+use rehearsal_protocols_common::station::StationConfig;
 use rehearsal_sim::law::{Law, Sampler};
 use rehearsal_sim::protocol::{self, Remark};
 use rehearsal_sim::random::Stream;
@@ -10,7 +11,6 @@ use serde::{Deserialize, Serialize};
 use super::policy::choices::MOST_CHOICES;
 use super::policy::view::HEAVIEST;
 use super::profile::Profile;
-use rehearsal_protocols_common::station::StationConfig;
 
 /// The table `[load-balancing]`.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]

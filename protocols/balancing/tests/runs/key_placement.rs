@@ -1,13 +1,12 @@
 //! Key placement in the real engine, with and without its bug.
 
+use rehearsal_protocols_testing::{finds, holds_under_faults, plan, shown};
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::{Fault, PlannedFault, Target, Watch};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::record::{Judgement, Record};
 use rehearsal_sim::time::{SimTime, Span};
 use serde_json::{Value, json};
-
-use rehearsal_protocols_testing::{finds, holds_under_faults, plan, shown};
 
 fn entry() -> &'static Entry {
     &rehearsal_protocols_balancing::entries::KEY_PLACEMENT

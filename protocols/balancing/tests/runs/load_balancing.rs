@@ -1,5 +1,6 @@
 //! Load balancing in the real engine: against recorded products, queueing theory, and its own bugs.
 
+use rehearsal_protocols_testing::{finds, holds_under_faults, plan, shown};
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::law::{KeyLaw, Law};
 use rehearsal_sim::plan::{Fault, Load, Network, Plan, PlannedFault, Target, Watch};
@@ -7,8 +8,6 @@ use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::record::{Head, Judgement, Record, RowKind};
 use rehearsal_sim::time::{SimTime, Span};
 use serde_json::{Value, json};
-
-use rehearsal_protocols_testing::{finds, holds_under_faults, plan, shown};
 
 fn entry() -> &'static Entry {
     &rehearsal_protocols_balancing::entries::LOAD_BALANCING

@@ -1,5 +1,6 @@
 //! Clock synchronisation in the real engine, with and without its bug.
 
+use rehearsal_protocols_testing::plan;
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::law::Law;
 use rehearsal_sim::plan::{Clock, Fault, LinkRule, Plan, PlannedFault, Target, Watch};
@@ -9,8 +10,6 @@ use rehearsal_sim::record::{Judgement, Record};
 use rehearsal_sim::skew::{Drift, Offset, Skew};
 use rehearsal_sim::time::{SimTime, Span};
 use serde_json::json;
-
-use rehearsal_protocols_testing::plan;
 
 fn clock_sync() -> &'static Entry {
     &rehearsal_protocols_basics::entries::CLOCK_SYNC

@@ -1,12 +1,11 @@
 //! Ping in the real engine, with and without its bug.
 
+use rehearsal_protocols_testing::plan;
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::{Fault, PlannedFault, Target, Watch};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::record::Judgement;
 use rehearsal_sim::time::{SimTime, Span};
-
-use rehearsal_protocols_testing::plan;
 
 fn ping() -> &'static Entry {
     &rehearsal_protocols_basics::entries::PING

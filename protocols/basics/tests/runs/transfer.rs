@@ -1,5 +1,6 @@
 //! Transfer in the real engine: the exact times of the textbook, and what loss and crashes leave whole.
 
+use rehearsal_protocols_testing::plan;
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::law::{KeyLaw, Law};
 use rehearsal_sim::plan::{
@@ -11,8 +12,6 @@ use rehearsal_sim::random::Chance;
 use rehearsal_sim::record::{Judgement, Record};
 use rehearsal_sim::time::{SimTime, Span};
 use serde_json::{Value, json};
-
-use rehearsal_protocols_testing::plan;
 
 fn transfer() -> &'static Entry {
     &rehearsal_protocols_basics::entries::TRANSFER

@@ -5,9 +5,9 @@ use rehearsal_protocols_common::station::{Ended, Station, StationConfig};
 use rehearsal_sim::law::{Law, Sampler};
 use rehearsal_sim::random::{Purpose, Seed, Stream};
 use rehearsal_sim::time::{LocalTime, Span};
+use rehearsal_test_support::statistics::{REPLICATIONS, within};
 
 use crate::theory::{UNIT, exponential, units};
-use rehearsal_test_support::statistics::{REPLICATIONS, within};
 
 /// The true mean wait, in mean services.
 const WAIT: f64 = 4.0;

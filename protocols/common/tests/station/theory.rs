@@ -5,7 +5,6 @@ use rehearsal_protocols_common::station::{Books, Discipline, Ended, Station, Sta
 use rehearsal_sim::law::{Law, Part, Sampler};
 use rehearsal_sim::random::{Chance, Purpose, Seed, Stream};
 use rehearsal_sim::time::{LocalTime, Span};
-
 use rehearsal_test_support::statistics::{REPLICATIONS, within};
 
 /// The unit of time, in nanoseconds.

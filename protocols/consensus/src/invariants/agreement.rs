@@ -4,12 +4,12 @@
 //! does. It also compares what learners say. State: the acceptors of each proposal, and the first value
 //! learned in each slot. Cost: one lookup an event.
 
+use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, Shared};
 use rehearsal_sim::protocol::NodeId;
 
 use super::table::Table;
 use super::tally::Tally;
-use rehearsal_protocols_common::events::consensus::Event;
 
 /// The property.
 pub const INVARIANT: Invariant<Event> = Invariant {

@@ -5,11 +5,11 @@
 //! also where luck keeps the second one from being chosen. State: the proposals of each slot. Cost: one
 //! lookup an event, and when a value is chosen a look at the slot's higher proposals, which are few.
 
+use rehearsal_protocols_common::ballot::Ballot;
+use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, Shared};
 
 use super::tally::Tally;
-use rehearsal_protocols_common::ballot::Ballot;
-use rehearsal_protocols_common::events::consensus::Event;
 
 /// The property.
 pub const INVARIANT: Invariant<Event> = Invariant {

@@ -4,10 +4,10 @@
 //!
 //! State: the slots that each node has decided in its present life. Cost: one lookup a decision.
 
+use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note};
 
 use super::table::Table;
-use rehearsal_protocols_common::events::consensus::Event;
 
 /// The property.
 pub const INVARIANT: Invariant<Event> = Invariant {

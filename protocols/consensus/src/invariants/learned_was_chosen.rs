@@ -4,10 +4,10 @@
 //! A value is chosen when a quorum has accepted it in one ballot, durably: an acceptance that a crash can
 //! take back is none. State: the acceptors of each proposal. Cost: one lookup an event.
 
+use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, Shared};
 
 use super::tally::Tally;
-use rehearsal_protocols_common::events::consensus::Event;
 
 /// The property.
 pub const INVARIANT: Invariant<Event> = Invariant {

@@ -34,9 +34,8 @@ pub(crate) mod table;
 mod tally;
 pub mod validity;
 
-use rehearsal_sim::invariant::Invariant;
-
 use rehearsal_protocols_common::events::consensus::Event;
+use rehearsal_sim::invariant::Invariant;
 
 /// What Paxos promises, and how it keeps it.
 pub const PAXOS: [Invariant<Event>; 7] = [

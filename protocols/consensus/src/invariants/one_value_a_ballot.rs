@@ -4,11 +4,11 @@
 //! A proposer that forgets a ballot in a crash uses it again. State: the value of each ballot and slot.
 //! Cost: one lookup an event.
 
+use rehearsal_protocols_common::ballot::Ballot;
+use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note};
 
 use super::table::Table;
-use rehearsal_protocols_common::ballot::Ballot;
-use rehearsal_protocols_common::events::consensus::Event;
 
 /// The property.
 pub const INVARIANT: Invariant<Event> = Invariant {

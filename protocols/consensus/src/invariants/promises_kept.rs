@@ -4,11 +4,11 @@
 //! A promise binds across restarts. State: the highest durable promise of each node, for all slots and
 //! slot by slot. Cost: two lookups an event.
 
+use rehearsal_protocols_common::ballot::Ballot;
+use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note};
 
 use super::table::Table;
-use rehearsal_protocols_common::ballot::Ballot;
-use rehearsal_protocols_common::events::consensus::Event;
 
 /// The property.
 pub const INVARIANT: Invariant<Event> = Invariant {

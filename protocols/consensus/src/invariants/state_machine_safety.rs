@@ -6,12 +6,12 @@
 //! State: one canonical sequence that every server advances along, each index exactly once. A
 //! restart takes a server back to the beginning, or to its snapshot. Cost: one comparison an entry.
 
+use rehearsal_protocols_common::digest;
+use rehearsal_protocols_common::events::consensus::{Base, Event};
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note};
 use rehearsal_sim::protocol::NodeId;
 
 use super::before;
-use rehearsal_protocols_common::digest;
-use rehearsal_protocols_common::events::consensus::{Base, Event};
 
 /// The property.
 pub const INVARIANT: Invariant<Event> = Invariant {

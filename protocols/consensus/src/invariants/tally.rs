@@ -1,12 +1,12 @@
 //! A ghost that counts acceptances: it knows what is chosen from the moment at which it is, whoever may
 //! find out later.
 
+use rehearsal_protocols_common::ballot::Ballot;
+use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_sim::invariant::{Ghost, Note};
 use rehearsal_sim::protocol::NodeId;
 
 use super::table::Table;
-use rehearsal_protocols_common::ballot::Ballot;
-use rehearsal_protocols_common::events::consensus::Event;
 
 /// What is known of every slot.
 #[derive(Clone, Debug, Default)]

@@ -4,10 +4,10 @@
 //! Judged when a proposer asks acceptors, and when an acceptor accepts: each value must have come from a
 //! client. State: the digests of what clients asked for. Cost: one lookup a proposal.
 
+use rehearsal_protocols_common::events::consensus::{Event, NOOP};
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note};
 
 use super::table::Table;
-use rehearsal_protocols_common::events::consensus::{Event, NOOP};
 
 /// The property.
 pub const INVARIANT: Invariant<Event> = Invariant {

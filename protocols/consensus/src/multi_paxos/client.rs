@@ -1,14 +1,14 @@
 //! A client: what it does stands in [`Seeker`], as for every replicated service; here are the words
 //! it is said in.
 
+use rehearsal_protocols_common::machine::{Machine, OperationOf};
+use rehearsal_protocols_common::seeker::{Led, Seeker};
+use rehearsal_protocols_common::session::{Request, Session};
 use rehearsal_sim::protocol::Input;
 use rehearsal_sim::time::{Span, SpanRange};
 use rehearsal_sim::view::View;
 
 use super::{Config, Fx, Message, MultiPaxos, Role, Timer};
-use rehearsal_protocols_common::machine::{Machine, OperationOf};
-use rehearsal_protocols_common::seeker::{Led, Seeker};
-use rehearsal_protocols_common::session::{Request, Session};
 
 /// A client node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

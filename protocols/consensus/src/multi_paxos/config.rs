@@ -1,13 +1,12 @@
 //! The table `[multi-paxos]`.
 
+use rehearsal_protocols_common::patience::orders;
+use rehearsal_protocols_common::quorum::Quorums;
 use rehearsal_sim::protocol::{self, Remark};
 use rehearsal_sim::random::Stream;
 use rehearsal_sim::time::{Span, SpanRange};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use rehearsal_protocols_common::patience::orders;
-use rehearsal_protocols_common::quorum::Quorums;
 
 /// The parameters of Multi-Paxos. Those that Raft has too are called as there.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -3,16 +3,16 @@
 use std::fmt;
 use std::sync::Arc;
 
+use rehearsal_protocols_common::ballot::Ballot;
+use rehearsal_protocols_common::events::consensus::Voter;
+use rehearsal_protocols_common::machine::{Machine, ReplyOf};
+use rehearsal_protocols_common::session::{Request, Session};
 use rehearsal_sim::kinds;
 use rehearsal_sim::protocol::{self, NodeId};
 use rehearsal_sim::service::Service;
 use rehearsal_sim::simulation::Digest;
 
 use super::log::{Proposal, Snapshot, Values};
-use rehearsal_protocols_common::ballot::Ballot;
-use rehearsal_protocols_common::events::consensus::Voter;
-use rehearsal_protocols_common::machine::{Machine, ReplyOf};
-use rehearsal_protocols_common::session::{Request, Session};
 
 /// What an acceptor has accepted, by slot.
 pub type Reports<M> = Arc<[(u64, Proposal<M>)]>;

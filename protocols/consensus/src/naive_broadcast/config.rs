@@ -1,12 +1,11 @@
 //! The table `[naive-broadcast]`.
 
+use rehearsal_protocols_common::patience;
 use rehearsal_sim::protocol::{self, Remark};
 use rehearsal_sim::random::Stream;
 use rehearsal_sim::time::Span;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use rehearsal_protocols_common::patience;
 
 /// The parameters of naive broadcast.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -3,16 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use rehearsal_sim::protocol::NodeId;
-use rehearsal_sim::view::View;
-
-use super::{Fx, Message};
 use rehearsal_protocols_common::clerk::{Known, Sessions, Ticket};
 use rehearsal_protocols_common::digest;
 use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_protocols_common::kv::{KeyValue, Operation, Reply};
 use rehearsal_protocols_common::machine::Machine as _;
 use rehearsal_protocols_common::roles::Role;
+use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::view::View;
+
+use super::{Fx, Message};
 
 /// An operation, with whose it is.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]

@@ -5,13 +5,13 @@
 
 use std::collections::BTreeMap;
 
+use rehearsal_protocols_common::ballot::Ballot;
+use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::view::View;
 
 use super::{Bug, Fx, Message, Record, Role};
-use rehearsal_protocols_common::ballot::Ballot;
-use rehearsal_protocols_common::events::consensus::Event;
 
 /// An acceptor's memory, all of which is on its disk.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]

@@ -1,13 +1,12 @@
 //! The table `[paxos]`.
 
+use rehearsal_protocols_common::patience;
+use rehearsal_protocols_common::quorum::Quorums;
 use rehearsal_sim::protocol::{self, Remark};
 use rehearsal_sim::random::Stream;
 use rehearsal_sim::time::{Span, SpanRange};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use rehearsal_protocols_common::patience;
-use rehearsal_protocols_common::quorum::Quorums;
 
 /// The parameters of Paxos. Lamport leaves all times open.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

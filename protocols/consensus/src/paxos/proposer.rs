@@ -11,14 +11,14 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use rehearsal_protocols_common::ballot::Ballot;
+use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::view::View;
 
 use super::{Bug, Fx, Message, Operation, Record, Reply, Role, Timer, quorums};
-use rehearsal_protocols_common::ballot::Ballot;
-use rehearsal_protocols_common::events::consensus::Event;
 
 /// What an acceptor tells with its promise.
 type Told = Option<(Ballot, u64)>;

@@ -1,15 +1,15 @@
 //! A client: what it does stands in [`Seeker`], as for every replicated service; here are the words
 //! it is said in.
 
+use rehearsal_protocols_common::machine::{Machine, OperationOf};
+use rehearsal_protocols_common::seeker::{self, Led, Seeker};
+use rehearsal_protocols_common::session::Session;
 use rehearsal_sim::protocol::{Input, NodeId};
 use rehearsal_sim::time::{Span, SpanRange};
 use rehearsal_sim::view::View;
 
 use crate::raft::operator::Operator;
 use crate::raft::{Config, Fx, Message, Raft, Role, Timer};
-use rehearsal_protocols_common::machine::{Machine, OperationOf};
-use rehearsal_protocols_common::seeker::{self, Led, Seeker};
-use rehearsal_protocols_common::session::Session;
 
 /// A client node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use rehearsal_protocols_common::configuration::Members;
+use rehearsal_protocols_common::patience::orders;
 use rehearsal_sim::protocol::{self, NodeId, Remark};
 use rehearsal_sim::random::Stream;
 use rehearsal_sim::skew::Drift;
@@ -11,8 +13,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::raft::past::{self, Past};
 use crate::raft::plan::{ServerName, Step};
-use rehearsal_protocols_common::configuration::Members;
-use rehearsal_protocols_common::patience::orders;
 
 /// The parameters of Raft.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

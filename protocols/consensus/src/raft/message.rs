@@ -4,6 +4,10 @@
 use std::fmt;
 use std::sync::Arc;
 
+use rehearsal_protocols_common::configuration::Members;
+use rehearsal_protocols_common::events::consensus::Voter;
+use rehearsal_protocols_common::machine::{Machine, OperationOf, ReplyOf};
+use rehearsal_protocols_common::session::Session;
 use rehearsal_sim::kinds;
 use rehearsal_sim::protocol::{self, NodeId};
 use rehearsal_sim::service::Service;
@@ -11,10 +15,6 @@ use rehearsal_sim::simulation::Digest;
 
 use crate::raft::log::Entries;
 use crate::raft::snapshot::Snapshot;
-use rehearsal_protocols_common::configuration::Members;
-use rehearsal_protocols_common::events::consensus::Voter;
-use rehearsal_protocols_common::machine::{Machine, OperationOf, ReplyOf};
-use rehearsal_protocols_common::session::Session;
 
 /// A message. Sender and receiver are named by the envelope: the candidate of a `RequestVote` and
 /// the leader of an `AppendEntries` are their senders.

@@ -10,6 +10,8 @@
 //! it is done, or until the next one is due. Asking twice does no harm: a step says what shall be, not
 //! what is to be changed. So an operator that crashed simply asks again for the step that was due last.
 
+use rehearsal_protocols_common::configuration::Members;
+use rehearsal_protocols_common::machine::Machine;
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::time::Span;
 use rehearsal_sim::view::View;
@@ -17,8 +19,6 @@ use rehearsal_sim::view::View;
 use super::client::server_after;
 use crate::raft::plan::Order;
 use crate::raft::{Fx, Message, Role, Timer};
-use rehearsal_protocols_common::configuration::Members;
-use rehearsal_protocols_common::machine::Machine;
 
 /// What the operator remembers.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

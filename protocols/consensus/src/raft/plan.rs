@@ -2,14 +2,14 @@
 
 use std::fmt;
 
+use rehearsal_protocols_common::events::consensus::Voter;
+use rehearsal_protocols_common::machine::Machine;
 use rehearsal_sim::protocol::{NodeId, Reach};
 use rehearsal_sim::time::Span;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{Raft, Role};
-use rehearsal_protocols_common::events::consensus::Voter;
-use rehearsal_protocols_common::machine::Machine;
 
 /// One step of an operator's plan: when, and what.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

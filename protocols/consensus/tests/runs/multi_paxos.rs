@@ -1,13 +1,12 @@
 //! Multi-Paxos in the real engine: healthy, and with faults.
 
+use rehearsal_protocols_testing::{fault, leader_faults, plan};
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::{Fault, Plan, Target, Watch};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::random::Chance;
 use rehearsal_sim::record::{Judgement, Record};
 use serde_json::json;
-
-use rehearsal_protocols_testing::{fault, leader_faults, plan};
 
 fn entry() -> &'static Entry {
     &rehearsal_protocols_consensus::entries::MULTI_PAXOS

@@ -1,10 +1,9 @@
 //! Naive broadcast in the real engine: it fails, and without a single fault.
 
+use rehearsal_protocols_testing::plan;
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::Watch;
 use rehearsal_sim::random::Chance;
-
-use rehearsal_protocols_testing::plan;
 
 fn entry() -> &'static Entry {
     &rehearsal_protocols_consensus::entries::NAIVE_BROADCAST

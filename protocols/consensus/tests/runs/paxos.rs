@@ -1,13 +1,12 @@
 //! Paxos in the real engine: on bad days, and in a duel.
 
+use rehearsal_protocols_testing::plan;
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::{Fault, PlannedFault, Target, Watch};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::record::Judgement;
 use rehearsal_sim::time::{SimTime, Span};
 use serde_json::json;
-
-use rehearsal_protocols_testing::plan;
 
 fn entry() -> &'static Entry {
     &rehearsal_protocols_consensus::entries::PAXOS

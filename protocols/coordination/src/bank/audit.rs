@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use rehearsal_protocols_common::patience;
+use rehearsal_protocols_common::roles::Role;
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
 
 use super::{Bug, Fx, Message, Reply, Sheet, Timer};
-use rehearsal_protocols_common::patience;
-use rehearsal_protocols_common::roles::Role;
 
 /// A client's audits.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]

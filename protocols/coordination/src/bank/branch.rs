@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use rehearsal_protocols_common::clerk::{Known, Sessions, Ticket};
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::view::View;
 
 use super::branch_of;
 use super::{ACCOUNTS, Bug, Event, Fx, INITIAL, Message, Operation, Reply, Sheet, Timer, Wire};
-use rehearsal_protocols_common::clerk::{Known, Sessions, Ticket};
 
 /// What a branch writes down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

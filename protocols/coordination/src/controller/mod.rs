@@ -11,6 +11,9 @@
 //! 2016). The elections, the log and the key-value store behind it are those of
 //! [`raft`], embedded as they are ([`rehearsal_sim::embed`]).
 
+use rehearsal_protocols_common::disk::DAMAGED;
+use rehearsal_protocols_common::kv::{KeyValue, KeyValueService, Reply};
+use rehearsal_protocols_consensus::raft;
 use rehearsal_sim::bug::NoBugs;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::embed::Embeds;
@@ -20,10 +23,6 @@ use rehearsal_sim::protocol::{self, Boot, Input, Probe, Protocol, Reach, RoleInf
 use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::time::Span;
 use rehearsal_sim::view::View;
-
-use rehearsal_protocols_common::disk::DAMAGED;
-use rehearsal_protocols_common::kv::{KeyValue, KeyValueService, Reply};
-use rehearsal_protocols_consensus::raft;
 
 /// How often a leader gives orders to every broker.
 const ORDER_EVERY: Span = Span::millis(100);

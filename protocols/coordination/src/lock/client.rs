@@ -8,6 +8,8 @@
 
 use std::collections::BTreeMap;
 
+use rehearsal_protocols_common::patience;
+use rehearsal_protocols_common::roles::home;
 use rehearsal_sim::check::model::{CounterOp, CounterReply, Keyed};
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::protocol::{Input, NodeId};
@@ -15,8 +17,6 @@ use rehearsal_sim::service::Outcome;
 use rehearsal_sim::view::View;
 
 use super::{Event, Fx, Lock, Message, Role, Timer};
-use rehearsal_protocols_common::patience;
-use rehearsal_protocols_common::roles::home;
 
 /// A client.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -1,11 +1,10 @@
 //! What is embedded is as it is alone.
 
+use rehearsal_protocols_testing::plan;
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::{Fault, Plan, PlannedFault, Target, Watch};
 use rehearsal_sim::record::{Judgement, Record};
 use rehearsal_sim::time::{SimTime, Span};
-
-use rehearsal_protocols_testing::plan;
 
 fn raft() -> &'static Entry {
     &rehearsal_protocols_consensus::entries::RAFT

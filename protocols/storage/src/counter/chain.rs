@@ -6,6 +6,8 @@
 
 use std::collections::BTreeMap;
 
+use rehearsal_protocols_common::clerk::{Known, Sessions, Ticket};
+use rehearsal_protocols_common::roles::Role;
 use rehearsal_sim::check::model::{CounterOp, CounterReply, Keyed};
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
@@ -13,8 +15,6 @@ use rehearsal_sim::service::Sequential as _;
 use rehearsal_sim::view::View;
 
 use super::{Bug, CounterModel, Event, Fx, Message, Timer};
-use rehearsal_protocols_common::clerk::{Known, Sessions, Ticket};
-use rehearsal_protocols_common::roles::Role;
 
 /// The most entries that are passed on again at once.
 const BATCH: u64 = 32;

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use rehearsal_protocols_common::clerk::Known;
+use rehearsal_protocols_common::events::consensus::{Event, Voter};
+use rehearsal_protocols_common::kv::KeyValue;
+use rehearsal_protocols_common::session::{Replica, Request};
 use rehearsal_sim::protocol::{NodeId, Standing};
 use rehearsal_sim::time::Span;
 use rehearsal_sim::view::View;
 
 use super::{Fx, Message, Role, Timer};
-use rehearsal_protocols_common::clerk::Known;
-use rehearsal_protocols_common::events::consensus::{Event, Voter};
-use rehearsal_protocols_common::kv::KeyValue;
-use rehearsal_protocols_common::session::{Replica, Request};
 
 /// The most operations that are sent again with one heartbeat.
 const BATCH: usize = 32;

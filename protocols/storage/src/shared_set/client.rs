@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rehearsal_protocols_common::patience;
+use rehearsal_protocols_common::roles::Role;
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::{Input, NodeId};
 
 use super::{Act, Bug, Cell, Fx, Message, Operation, Reply, Round, SharedSet, Stamp, Timer};
-use rehearsal_protocols_common::patience;
-use rehearsal_protocols_common::roles::Role;
 
 /// A client.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -1,9 +1,8 @@
 //! Counter in the real engine, with and without its bugs.
 
+use rehearsal_protocols_testing::{finds, holds_under_faults};
 use rehearsal_sim::catalog::Entry;
 use serde_json::json;
-
-use rehearsal_protocols_testing::{finds, holds_under_faults};
 
 fn entry() -> &'static Entry {
     &rehearsal_protocols_storage::entries::COUNTER

@@ -1,13 +1,12 @@
 //! Primary and backup in the real engine: a crash is survived, a cut link is not.
 
+use rehearsal_protocols_testing::plan;
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::{Fault, PlannedFault, Target, Watch};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::random::Chance;
 use rehearsal_sim::record::Record;
 use rehearsal_sim::time::{SimTime, Span};
-
-use rehearsal_protocols_testing::plan;
 
 fn entry() -> &'static Entry {
     &rehearsal_protocols_storage::entries::PRIMARY_BACKUP

@@ -1,10 +1,9 @@
 //! SharedSet in the real engine. Its bugs need rarer days than these: the suite replays the recorded
 //! seed of each from the table of planted bugs.
 
+use rehearsal_protocols_testing::holds_under_faults;
 use rehearsal_sim::catalog::Entry;
 use serde_json::json;
-
-use rehearsal_protocols_testing::holds_under_faults;
 
 fn entry() -> &'static Entry {
     &rehearsal_protocols_storage::entries::SHARED_SET

@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use petgraph::algo::toposort;
 use petgraph::graph::{DiGraph, NodeIndex};
+use rehearsal_protocols_common::hashing::functions::murmur3_32;
 use rehearsal_sim::law::{KeySampler, Sampler};
 use rehearsal_sim::time::Span;
 
 use super::job::{Operator, Sink, Source};
 use super::tells::Tells;
 use crate::windowing::Rules;
-use rehearsal_protocols_common::hashing::functions::murmur3_32;
 
 /// A job, ready to be deployed: operators in an order in which nobody stands before his sources.
 #[derive(Clone, Debug)]

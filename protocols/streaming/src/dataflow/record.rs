@@ -4,10 +4,10 @@ use std::hash::{Hash, Hasher};
 use std::ops::{Deref, RangeInclusive};
 use std::sync::Arc;
 
+use rehearsal_protocols_common::digest::mix;
 use rehearsal_sim::time::LocalTime;
 
 use crate::windowing::EventTime;
-use rehearsal_protocols_common::digest::mix;
 
 /// One record. A word, a click, a measurement: which one is its key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -1,5 +1,6 @@
 //! Chandy-Lamport in the real engine, with and without its bugs.
 
+use rehearsal_protocols_testing::{finds, holds_under_faults, plan};
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::law::Law;
 use rehearsal_sim::plan::{Load, Order, Watch};
@@ -7,8 +8,6 @@ use rehearsal_sim::random::Chance;
 use rehearsal_sim::record::{Head, Judgement};
 use rehearsal_sim::time::Span;
 use serde_json::{Value, json};
-
-use rehearsal_protocols_testing::{finds, holds_under_faults, plan};
 
 fn entry() -> &'static Entry {
     &rehearsal_protocols_streaming::entries::CHANDY_LAMPORT

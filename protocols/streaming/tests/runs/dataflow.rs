@@ -1,5 +1,6 @@
 //! Jobs in the real engine, with and without failures.
 
+use rehearsal_protocols_testing::{plan, shown};
 use rehearsal_sim::bug::BugInfo;
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::{Fault, Plan, PlannedFault, Target, Watch};
@@ -7,8 +8,6 @@ use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::record::{Head, Judgement};
 use rehearsal_sim::time::{SimTime, Span};
 use serde_json::{Value, json};
-
-use rehearsal_protocols_testing::{plan, shown};
 
 fn entry() -> &'static Entry {
     &rehearsal_protocols_streaming::entries::DATAFLOW

@@ -6,6 +6,7 @@ mod machines;
 mod weather;
 mod when;
 
+use rehearsal_core::sort::CompactSort;
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::{Fault, Network, PlannedFault, Target, When};
 use rehearsal_sim::time::Span;
@@ -106,7 +107,7 @@ fn kind(desk: &mut Desk<'_>, at: &Path) -> Option<&'static str> {
     let written = |kind: &str| tree.at(at).and_then(|table| table.get(kind));
     let mut kinds: Vec<&'static str> =
         FAULT_KINDS.into_iter().filter(|kind| written(kind).is_some()).collect();
-    kinds.sort_by_key(|kind| written(kind).map(|tree: &Tree| tree.key.clone()));
+    kinds.compact_sort_by_key(|kind| written(kind).map(|tree: &Tree| tree.key.clone()));
     match kinds.as_slice() {
         [] => {
             desk.say(diagnose::fault_without_kind(desk.site(at)));

@@ -22,10 +22,10 @@ use rehearsal_check::model::Register;
 use rehearsal_check::{Budget, Engine, decided};
 use rehearsal_core::history::Call;
 use rehearsal_core::service::Sequential;
+use rehearsal_test_support::bench::{say, thread_time};
 
 use histories::{ALock, AQueue, ARegister, ASet, AStack, Kind, Object, generate};
 use model::{Op, Reply, Seq};
-use rehearsal_test_support::bench::{say, thread_time};
 
 /// Measures what verdicts on histories cost.
 #[derive(Debug, Parser)]

@@ -1,5 +1,9 @@
 //! Whether an object's share of a history has an order: the cheapest engine that can tell.
 
+use rehearsal_core::history;
+use rehearsal_core::service::{Outcome, Sequential};
+use rehearsal_core::time::SimTime;
+
 use super::super::monitor;
 use super::Budget;
 use super::frontier;
@@ -7,9 +11,6 @@ use super::problem::{NEVER, Op, Problem, Rule};
 use super::sweep::{Judge, Plan, SweepAnswer};
 use super::zones;
 use crate::linearizable::erased::{Call, Model, erase_all, model};
-use rehearsal_core::history;
-use rehearsal_core::service::{Outcome, Sequential};
-use rehearsal_core::time::SimTime;
 
 /// The frontier gets this part of the budget, and the sweep what is left.
 const SHARE: u64 = 4;

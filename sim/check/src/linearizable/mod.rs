@@ -38,18 +38,18 @@ mod intern;
 mod online;
 mod problem;
 mod sweep;
-mod table;
+pub(crate) mod table;
 mod versions;
 mod zones;
 
-use super::alike::alike;
-use crate::linearizable::erased::{Call, Model, erase, model};
+use rehearsal_core::history::History;
+use rehearsal_core::service::{Operation, Sequential, Service};
 
 use self::decide::{Decision, blame, decide};
 use self::sweep::{Event, NEVER, Op, Plan};
+use super::alike::alike;
 use super::{Explanation, Verdict};
-use rehearsal_core::history::History;
-use rehearsal_core::service::{Operation, Sequential, Service};
+use crate::linearizable::erased::{Call, Model, erase, model};
 
 pub use self::decide::{Engine, decided, decided_by};
 pub use self::online::{Online, Standing};
@@ -90,7 +90,7 @@ pub fn linearizable_by<M: Sequential>(
 }
 
 /// Checks a history whose n-th call is `call(n)` and works on `objects[n]`.
-fn check_objects<'h>(
+pub(crate) fn check_objects<'h>(
     model: Model,
     objects: &[u64],
     call: &dyn Fn(usize) -> Call<'h>,

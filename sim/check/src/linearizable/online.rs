@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use rehearsal_core::history::CallId;
+use rehearsal_core::service::{Accepts, Sequential};
+
 use super::Budget;
 use super::frontier::{Step, Steps, Sweep};
 use super::intern::Interner;
 use super::problem::Rule;
-use rehearsal_core::history::CallId;
-use rehearsal_core::service::{Accepts, Sequential};
 
 /// Kinds of operations pending for ever, and how many of each, that can be kept apart.
 const CLASSES: usize = 24;

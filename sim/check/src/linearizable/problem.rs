@@ -2,12 +2,12 @@
 
 use std::hash::{Hash, Hasher};
 
+use rehearsal_core::service::Outcome;
+
 use super::intern::{Interner, Memo};
 use super::table::{Class, INITIAL, StateTable};
 use super::versions::Versions;
 use crate::linearizable::erased::{Call, Model, State, Value};
-
-use rehearsal_core::service::Outcome;
 
 /// The number of a state that stands for every state that no reply of the history depends on.
 pub(super) const UNSEEN: u32 = 0;

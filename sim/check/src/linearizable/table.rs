@@ -9,7 +9,7 @@ use super::intern::Interner;
 use super::problem::{Rule, UNSEEN};
 
 /// The number of the initial state.
-pub(super) const INITIAL: u32 = 1;
+pub(crate) const INITIAL: u32 = 1;
 
 /// What the model knows in advance about an operation and its reply.
 pub(crate) enum Class {

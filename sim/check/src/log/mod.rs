@@ -11,12 +11,13 @@ mod words;
 
 pub use words::{Batch, LogHistory, LogOp, LogStep};
 
+use rehearsal_core::history::Call;
+use rehearsal_core::service::Outcome;
+
 use self::orders::{Deed, Deeds};
 use super::Explanation;
 use super::problem::{Problems, about};
 use super::transactions::{Anomaly, Cycle, log_cycles};
-use rehearsal_core::history::Call;
-use rehearsal_core::service::Outcome;
 
 /// What a service of logs may do, and what may be concluded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::words::{Batch, LogHistory, LogOp, LogStep};
-use crate::transactions::{Micro, Transaction, Transactions};
 use rehearsal_core::history::{Call, History};
 use rehearsal_core::service::Outcome;
+
+use super::words::{Batch, LogHistory, LogOp, LogStep};
+use crate::transactions::{Micro, Transaction, Transactions};
 
 /// One operation that sends or polls.
 pub(super) struct Deed<'a> {

@@ -3,10 +3,11 @@
 
 use std::collections::BTreeMap;
 
+use rehearsal_core::service::Outcome;
+
 use super::orders::{Deed, Deeds};
 use super::words::LogOp;
 use super::{Report, explain};
-use rehearsal_core::service::Outcome;
 
 /// Pairs of sends or polls of one key that follow each other in one transaction.
 pub(super) fn within(deeds: &Deeds, report: &mut Report) {

@@ -1,10 +1,10 @@
 //! The operations of one object as acts with positions.
 
-use crate::act::{Act, Kind};
-use crate::linearizable::erased::{Call, Model};
-
 use rehearsal_core::service::Outcome;
 use rehearsal_core::time::SimTime;
+
+use crate::act::{Act, Kind};
+use crate::linearizable::erased::{Call, Model};
 
 /// The position of a return that never comes.
 pub(super) const NEVER: u32 = u32::MAX;

@@ -5,10 +5,11 @@
 //! read has comes last. These layers, reads and puts by turns, can follow each other if no operation
 //! of an earlier layer is called after one of a later layer has returned.
 
+use rehearsal_core::sort::CompactSort;
+
 use super::Decision;
 use super::deeds::{Deeds, Numbers, Span};
 use crate::act::Act;
-use rehearsal_core::sort::CompactSort;
 
 /// `None` where an element is put twice, removed or asked for alone.
 pub(super) fn decide(deeds: &Deeds) -> Option<Decision> {

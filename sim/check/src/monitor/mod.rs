@@ -30,12 +30,13 @@ mod queue;
 mod set;
 mod stack;
 
+use rehearsal_core::history;
+use rehearsal_core::service::Sequential;
+
 use self::container::Container;
 use self::deeds::Deeds;
 use super::act::{Kind, Order};
 use crate::linearizable::erased::{Call, Model, erase_all, model};
-use rehearsal_core::history;
-use rehearsal_core::service::Sequential;
 
 /// What a monitor found out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use rehearsal_core::history::Call;
-use rehearsal_core::service::{Accepts, Outcome, Sequential};
+use rehearsal_core::service::{Accepts, Outcome};
+
+use crate::linearizable::erased::{Call, Model, Value};
 
 /// One operation.
-pub(super) struct Op<'h, M: Sequential> {
-    pub(super) call: &'h Call<M::Operation, M::Reply>,
+pub(super) struct Op<'h> {
+    pub(super) call: &'h Call<'h>,
     /// The reply it must give; `None` when nobody knows, and then it need not be placed.
-    pub(super) reply: Option<&'h M::Reply>,
+    pub(super) reply: Option<&'h dyn Value>,
     /// The number of its object.
     pub(super) object: usize,
     /// The number of its line, and its place there.
@@ -20,9 +21,10 @@ pub(super) struct Op<'h, M: Sequential> {
 }
 
 /// All operations, in lines: each line is placed from its first operation to its last.
-pub(super) struct Lines<'h, M: Sequential> {
+pub(super) struct Lines<'h> {
+    pub(super) model: Model,
     /// In the order of the calls.
-    pub(super) ops: Vec<Op<'h, M>>,
+    pub(super) ops: Vec<Op<'h>>,
     /// The operations of each line: those of a client, or one whose end nobody knows.
     pub(super) lines: Vec<Vec<usize>>,
     /// Where a line may begin: after so many operations of another.
@@ -31,33 +33,31 @@ pub(super) struct Lines<'h, M: Sequential> {
     pub(super) objects: usize,
 }
 
-impl<'h, M: Sequential> Lines<'h, M> {
+impl<'h> Lines<'h> {
     /// Leaves out what had no effect and the reads whose reply nobody knows.
-    pub(super) fn new(
-        calls: &[&'h Call<M::Operation, M::Reply>],
-        object: &impl Fn(&M::Operation) -> u64,
-    ) -> Lines<'h, M> {
-        let mut found = Lines { ops: Vec::new(), lines: Vec::new(), after: Vec::new(), objects: 0 };
+    pub(super) fn new(model: Model, calls: impl Iterator<Item = (&'h Call<'h>, u64)>) -> Lines<'h> {
+        let mut found =
+            Lines { model, ops: Vec::new(), lines: Vec::new(), after: Vec::new(), objects: 0 };
         let mut clients: BTreeMap<u32, usize> = BTreeMap::new();
         let mut objects: BTreeMap<u64, usize> = BTreeMap::new();
-        for call in calls {
-            let is_read = M::is_read(&call.operation);
-            let reply = match &call.outcome {
+        for (call, object) in calls {
+            let is_read = model.is_read(call.operation);
+            let reply = match call.outcome {
                 Outcome::Ok(reply) => Some(reply),
                 Outcome::Failed => continue,
                 Outcome::Unknown if is_read => continue,
                 Outcome::Unknown => None,
             };
             let count = objects.len();
-            let object = *objects.entry(object(&call.operation)).or_insert(count);
+            let object = *objects.entry(object).or_insert(count);
             let client = *clients.entry(call.client).or_insert_with(|| found.line(None));
             let line = match reply {
                 Some(_) => client,
                 None => found.line(Some((client, found.len(client)))),
             };
             let is_refusal = reply.is_some_and(|reply| {
-                !M::is_always_legal(&call.operation)
-                    && matches!(M::accepts(&call.operation, reply), Accepts::NotIn(_))
+                !model.is_always_legal(call.operation)
+                    && matches!(model.accepts(call.operation, reply), Accepts::NotIn(_))
             });
             let place = found.len(line);
             found.lines[line].push(found.ops.len());

@@ -10,10 +10,12 @@
 
 use std::collections::BTreeMap;
 
+use rehearsal_core::service::Accepts;
+use rehearsal_core::sort::CompactSort;
+
 use super::lines::{Lines, Op};
 use crate::cycle::{Edges, cycles};
-use rehearsal_core::service::{Accepts, Sequential};
-use rehearsal_core::sort::CompactSort;
+use crate::linearizable::erased::{Model, State};
 
 /// With more lines than this nothing is saturated.
 const LINES: usize = 256;
@@ -76,7 +78,7 @@ struct Register {
 type Edge = (usize, usize, usize);
 
 /// Saturates as long as that takes at most about so many steps.
-pub(super) fn saturate<M: Sequential>(lines: &Lines<M>, steps: u64) -> Saturated {
+pub(super) fn saturate(lines: &Lines, steps: u64) -> Saturated {
     if lines.lines.len() > LINES {
         return Saturated::Unknown;
     }
@@ -127,15 +129,17 @@ fn describe(registers: &[Register], before: &mut Before) {
 
 /// An object's operations as those of a register with different values; `None` if it is none, an
 /// error if an operation saw what nobody wrote.
-fn register<M: Sequential>(lines: &Lines<M>, ops: &[usize]) -> Result<Option<Register>, usize> {
-    let initial = M::initial();
-    let mut writers: BTreeMap<M::State, usize> = BTreeMap::new();
+fn register(lines: &Lines, ops: &[usize]) -> Result<Option<Register>, usize> {
+    let initial = lines.model.initial();
+    let mut writers: BTreeMap<State, usize> = BTreeMap::new();
     let mut writes = vec![Vec::new(); lines.lines.len()];
     let mut seeing = Vec::new();
     for &number in ops {
-        let Some((needs, leaves)) = effect::<M>(&lines.ops[number]) else { return Ok(None) };
+        let Some((needs, leaves)) = effect(lines.model, &lines.ops[number]) else {
+            return Ok(None);
+        };
         if let Some(state) = leaves {
-            if state == initial || writers.insert(state, number).is_some() {
+            if *state == *initial || writers.insert(state, number).is_some() {
                 return Ok(None);
             }
             let Op { line, place, .. } = lines.ops[number];
@@ -147,7 +151,7 @@ fn register<M: Sequential>(lines: &Lines<M>, ops: &[usize]) -> Result<Option<Reg
     for (number, needs) in seeing {
         let what = match needs {
             None => Seen::Anything,
-            Some(state) if state == initial => Seen::Initial,
+            Some(state) if *state == *initial => Seen::Initial,
             Some(state) => match writers.get(&state) {
                 Some(writer) => Seen::By(*writer),
                 None => return Err(number),
@@ -162,19 +166,19 @@ fn register<M: Sequential>(lines: &Lines<M>, ops: &[usize]) -> Result<Option<Reg
 type Effect<S> = (Option<S>, Option<S>);
 
 /// What an operation of a register does; `None` if it is none.
-fn effect<M: Sequential>(op: &Op<M>) -> Option<Effect<M::State>> {
-    let operation = &op.call.operation;
-    if M::is_blind_write(operation) {
-        let (after, reply) = M::apply(&M::initial(), operation);
-        return op.reply.is_none_or(|must| *must == reply).then_some((None, Some(after)));
+fn effect(model: Model, op: &Op) -> Option<Effect<State>> {
+    let operation = op.call.operation;
+    if model.is_blind_write(operation) {
+        let (after, reply) = model.apply(&model.initial(), operation);
+        return op.reply.is_none_or(|must| *must == *reply).then_some((None, Some(after)));
     }
-    if M::is_always_legal(operation) {
+    if model.is_always_legal(operation) {
         return None;
     }
-    match M::accepts(operation, op.reply?) {
+    match model.accepts(operation, op.reply?) {
         Accepts::In(state) => {
-            let after = M::apply(&state, operation).0;
-            let leaves = (after != state).then_some(after);
+            let after = model.apply(&state, operation).0;
+            let leaves = (*after != *state).then_some(after);
             Some((Some(state), leaves))
         }
         Accepts::Everywhere | Accepts::NotIn(_) if op.is_look => Some((None, None)),
@@ -183,7 +187,7 @@ fn effect<M: Sequential>(op: &Op<M>) -> Option<Effect<M::State>> {
 }
 
 /// Each client's order, and who found what.
-fn first_edges<M: Sequential>(lines: &Lines<M>, registers: &[Register]) -> Vec<Edge> {
+fn first_edges(lines: &Lines, registers: &[Register]) -> Vec<Edge> {
     let mut edges = Vec::new();
     for (line, ops) in lines.lines.iter().enumerate() {
         edges.extend(ops.windows(2).map(|pair| (pair[0], pair[1], 0)));
@@ -204,7 +208,7 @@ fn first_edges<M: Sequential>(lines: &Lines<M>, registers: &[Register]) -> Vec<E
 }
 
 /// Counts what comes before each operation; `None` if there is a cycle.
-fn spread<M: Sequential>(lines: &Lines<M>, edges: &[Edge]) -> Option<Before> {
+fn spread(lines: &Lines, edges: &[Edge]) -> Option<Before> {
     let (count, width) = (lines.ops.len(), lines.lines.len());
     let mut degrees = vec![0u32; count];
     let mut starts = vec![0usize; count + 1];
@@ -251,12 +255,7 @@ fn spread<M: Sequential>(lines: &Lines<M>, edges: &[Edge]) -> Option<Before> {
 }
 
 /// Applies the two rules once.
-fn infer<M: Sequential>(
-    lines: &Lines<M>,
-    register: &Register,
-    before: &Before,
-    edges: &mut Vec<Edge>,
-) {
+fn infer(lines: &Lines, register: &Register, before: &Before, edges: &mut Vec<Edge>) {
     let is_before = |op: usize, other: usize| {
         let Op { line, place, .. } = lines.ops[op];
         before.of(other)[line] > place
@@ -294,7 +293,7 @@ fn infer<M: Sequential>(
 }
 
 /// A short circle: each operation with the reason why it comes before the next.
-fn circle<M: Sequential>(lines: &Lines<M>, edges: &[Edge]) -> Vec<(usize, usize)> {
+fn circle(lines: &Lines, edges: &[Edge]) -> Vec<(usize, usize)> {
     let mut graph: Edges = BTreeMap::new();
     for &(from, to, why) in edges {
         graph.entry(from).or_default().push((to, from, why));

@@ -1,11 +1,11 @@
 //! Tries orders, one client's next operation after the other.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::lines::{Lines, Op};
 use super::saturate::{Before, Seen};
 use crate::Budget;
-use rehearsal_core::service::Sequential;
+use crate::linearizable::table::{INITIAL, StateTable};
 
 /// So many words of a configuration count as one.
 const WORDS: u64 = 8;
@@ -78,14 +78,13 @@ struct Level {
     left: Vec<usize>,
 }
 
-pub(super) struct Search<'l, 'h, M: Sequential> {
-    lines: &'l Lines<'h, M>,
+pub(super) struct Search<'l, 'h> {
+    lines: &'l Lines<'h>,
     before: Option<&'l Before>,
     purse: u64,
     /// How many operations of each line are placed, and then the state of each object.
     now: Vec<u32>,
-    states: Vec<M::State>,
-    numbers: BTreeMap<M::State, u32>,
+    states: Box<dyn StateTable>,
     views: Views,
     steps: Vec<Step>,
     /// The configurations that do not lead to the end.
@@ -95,13 +94,12 @@ pub(super) struct Search<'l, 'h, M: Sequential> {
     next: Vec<usize>,
 }
 
-impl<'l, 'h, M: Sequential> Search<'l, 'h, M> {
+impl<'l, 'h> Search<'l, 'h> {
     pub(super) fn new(
-        lines: &'l Lines<'h, M>,
+        lines: &'l Lines<'h>,
         before: Option<&'l Before>,
         budget: Budget,
-    ) -> Search<'l, 'h, M> {
-        let initial = M::initial();
+    ) -> Search<'l, 'h> {
         let mut views = Views::new(lines.ops.len(), lines.objects);
         for (op, seen) in lines.ops.iter().zip(before.iter().flat_map(|before| &before.seen)) {
             if let Some(unseen) = seen.and_then(|seen| views.unseen(seen, op.object)) {
@@ -112,9 +110,8 @@ impl<'l, 'h, M: Sequential> Search<'l, 'h, M> {
             lines,
             before,
             purse: budget.configurations,
-            now: vec![0; lines.lines.len() + lines.objects],
-            numbers: BTreeMap::from([(initial.clone(), 0)]),
-            states: vec![initial],
+            now: [vec![0; lines.lines.len()], vec![INITIAL; lines.objects]].concat(),
+            states: lines.model.table(0),
             views,
             steps: Vec::new(),
             failed: BTreeSet::new(),
@@ -208,18 +205,8 @@ impl<'l, 'h, M: Sequential> Search<'l, 'h, M> {
         }
         let place = self.lines.lines.len() + object;
         let state = self.now[place];
-        let (after, found) = M::apply(&self.states[state as usize], &call.operation);
-        if reply.is_some_and(|reply| *reply != found) {
+        let Some(after) = self.states.step(state, call.operation, reply, true) else {
             return false;
-        }
-        let new = u32::try_from(self.states.len()).unwrap_or(u32::MAX);
-        let after = match self.numbers.get(&after) {
-            Some(&known) => known,
-            None => {
-                self.states.push(after.clone());
-                self.numbers.insert(after, new);
-                new
-            }
         };
         if reply.is_none() && after == state {
             return false;

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Debug;
 
+use rehearsal_core::service::Outcome;
+
 use super::{Guarantee, SessionViolation, Touch, Touched};
 use crate::Verdict;
 use crate::cycle::cycles;
 use crate::words::{blame, text};
-use rehearsal_core::service::Outcome;
 
 /// For each session how many of its touches lie in the past.
 type Past = BTreeMap<u32, u32>;

@@ -7,6 +7,8 @@
 //! at is from AWDIT (Møldrup and Pavlogiannis, PLDI 2025): read committed and read atomic take
 //! O(n^1.5) for n operations, causal consistency O(n k log n) for k sessions.
 
+use rehearsal_core::sort::CompactSort;
+
 use super::book::{Book, NONE, number};
 use super::cycle::{Step, any};
 use super::graph::{FORCED, Graph, Kinds, ON, PROCESS, REAL_TIME, Sketch, WR, WW};
@@ -14,7 +16,6 @@ use super::levels::{Anomaly, Axiom, Needs};
 use super::order;
 use super::register::RegisterRead;
 use super::tell::{Finding, Lore, Shows, finding, reason, saw};
-use rehearsal_core::sort::CompactSort;
 
 /// Entries of vector clocks that may be kept at once: 4 bytes each.
 const CLOCKS: usize = 100_000_000;

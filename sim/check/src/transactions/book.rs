@@ -1,9 +1,10 @@
 //! The transactions of a history with their keys and writes numbered.
 
-use super::table::{Table, mix};
-use super::words::{Micro, Transactions};
 use rehearsal_core::history::Call;
 use rehearsal_core::service::Outcome;
+
+use super::table::{Table, mix};
+use super::words::{Micro, Transactions};
 
 /// Stands for no number.
 pub(super) const NONE: u32 = u32::MAX;

@@ -5,10 +5,11 @@
 
 use std::collections::VecDeque;
 
+use rehearsal_core::sort::CompactSort;
+
 use super::book::number;
 use super::graph::{Edge, Graph, Kinds, ON, PROCESS, REAL_TIME, RW, Scope, Sketch, WR, WW};
 use super::levels::{Cycle, Needs};
-use rehearsal_core::sort::CompactSort;
 
 /// From as many edges of each kind a shortest cycle is looked for.
 const TRIES: usize = 64;

@@ -26,13 +26,14 @@ pub use levels::{Anomaly, Axiom, Cycle, Level, Needs};
 pub use tell::Finding;
 pub use words::{Micro, Transaction, Transactions};
 
+use rehearsal_core::sort::CompactSort;
+
 use self::axioms::Facts;
 use self::book::Book;
 use self::graph::{Graph, Sketch, WR, WW};
 use self::list_append::Lists;
 use self::register::Registers;
 use super::Verdict;
-use rehearsal_core::sort::CompactSort;
 
 /// What is asked of a history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

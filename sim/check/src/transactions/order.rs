@@ -1,8 +1,9 @@
 //! What comes before what by process and by real time.
 
+use rehearsal_core::time::SimTime;
+
 use super::book::{Book, Fate, NONE};
 use super::graph::{ON, PROCESS, REAL_TIME, Sketch};
-use rehearsal_core::time::SimTime;
 
 /// From each transaction that ended to the next one of its process. One that was called while
 /// another of its process was still open does not come after it.

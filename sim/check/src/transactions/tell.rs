@@ -1,12 +1,13 @@
 //! Anomalies in sentences.
 
+use rehearsal_core::service::Outcome;
+
 use super::book::{Book, NONE};
 use super::cycle::{Found, Step};
 use super::graph::{PROCESS, REAL_TIME, RW, WR, WW};
 use super::levels::{Anomaly, Cycle};
 use super::words::Micro;
 use crate::{Bar, Explanation};
-use rehearsal_core::service::Outcome;
 
 /// An anomaly and what shows it.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,10 +1,11 @@
 //! Whom a fault means.
 
+use rehearsal_core::sort::CompactSort;
+
 use crate::plan::Target;
 use crate::protocol::NodeId;
 use crate::random::Stream;
 use crate::simulation::engine::{Actor, Engine};
-use rehearsal_core::sort::CompactSort;
 
 impl<'a> dyn Engine<'a> + '_ {
     /// The nodes a target means at this instant, each once. What is drawn comes from the strike's own

@@ -10,14 +10,15 @@
 //! Source: HAProxy 2.6, `backend.c` (`get_server_uh`, `get_server_rnd`) and `balance` in its manual. Not
 //! simulated: the queue of each server; who finds a backend full waits for any.
 
-use super::view::View;
-use super::{Ask, Pick};
 use rehearsal_protocols_common::digest;
 use rehearsal_protocols_common::hashing::haproxy::{Function, Ring};
 use rehearsal_protocols_common::hashing::maglev::{Maglev, SMALL};
 use rehearsal_protocols_common::hashing::modulo::Modulo;
 use rehearsal_protocols_common::hashing::rendezvous::Rendezvous;
 use rehearsal_protocols_common::hashing::{Placement, Server};
+
+use super::view::View;
+use super::{Ask, Pick};
 
 /// Where keys belong.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -7,10 +7,11 @@
 //! Source: HAProxy 2.6, `lb_map.c` and `balance static-rr` in its manual; compared with recordings of
 //! 2.6.12.
 
+use rehearsal_protocols_common::hashing::modulo::Modulo;
+
 use super::hash::servers;
 use super::view::View;
 use super::{Ask, Pick};
-use rehearsal_protocols_common::hashing::modulo::Modulo;
 
 /// The state of `balance static-rr`.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -14,6 +14,10 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use rehearsal_protocols_common::ballot::Ballot;
+use rehearsal_protocols_common::events::consensus::Event;
+use rehearsal_protocols_common::machine::Machine;
+use rehearsal_protocols_common::session::{Request, Session};
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::view::View;
@@ -21,10 +25,6 @@ use rehearsal_sim::view::View;
 use super::{Rank, Server, peers, quorums};
 use crate::multi_paxos::log::{Proposal, Value, Values};
 use crate::multi_paxos::{Bug, Fx, Message, Record, Role, Timer, probes};
-use rehearsal_protocols_common::ballot::Ballot;
-use rehearsal_protocols_common::events::consensus::Event;
-use rehearsal_protocols_common::machine::Machine;
-use rehearsal_protocols_common::session::{Request, Session};
 
 /// What only a leader remembers.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

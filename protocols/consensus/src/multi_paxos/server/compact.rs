@@ -10,15 +10,15 @@
 
 use std::sync::Arc;
 
+use rehearsal_protocols_common::ballot::Ballot;
+use rehearsal_protocols_common::events::consensus::Event;
+use rehearsal_protocols_common::machine::Machine;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
 
 use super::Server;
 use crate::multi_paxos::log::Snapshot;
 use crate::multi_paxos::{Bug, Fx, Message, Record, probes};
-use rehearsal_protocols_common::ballot::Ballot;
-use rehearsal_protocols_common::events::consensus::Event;
-use rehearsal_protocols_common::machine::Machine;
 
 impl<M: Machine> Server<M> {
     /// Takes a snapshot when enough was applied since the last one.

@@ -4,17 +4,17 @@
 //! was chosen there only if it accepted it from the leader that tells, in its ballot. What it accepted
 //! earlier, from somebody else, may have lost; the leader will send it again.
 
-use rehearsal_sim::mutant;
-
-use super::{Rank, Server};
-use crate::multi_paxos::log::Value;
-use crate::multi_paxos::{Bug, Fx, Message, probes};
 use rehearsal_protocols_common::ballot::Ballot;
 use rehearsal_protocols_common::clerk::Known;
 use rehearsal_protocols_common::digest;
 use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_protocols_common::machine::Machine;
 use rehearsal_protocols_common::session::Request;
+use rehearsal_sim::mutant;
+
+use super::{Rank, Server};
+use crate::multi_paxos::log::Value;
+use crate::multi_paxos::{Bug, Fx, Message, probes};
 
 impl<M: Machine> Server<M> {
     /// A client's request, reads included: everything goes through the log.

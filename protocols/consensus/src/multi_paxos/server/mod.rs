@@ -18,6 +18,13 @@ mod prepare;
 
 use std::sync::Arc;
 
+use rehearsal_protocols_common::ballot::Ballot;
+use rehearsal_protocols_common::digest;
+use rehearsal_protocols_common::disk::{DAMAGED, damage};
+use rehearsal_protocols_common::events::consensus::{Event, Voter};
+use rehearsal_protocols_common::machine::Machine;
+use rehearsal_protocols_common::quorum::Quorums;
+use rehearsal_protocols_common::session::Replica;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::{Input, NodeId, Standing, Survivor};
 use rehearsal_sim::view::View;
@@ -26,13 +33,6 @@ use super::log::{Log, Snapshot};
 use super::{Bug, Fx, Message, MultiPaxos, Record, Role, Timer, probes};
 use accept::Leader;
 use prepare::Candidate;
-use rehearsal_protocols_common::ballot::Ballot;
-use rehearsal_protocols_common::digest;
-use rehearsal_protocols_common::disk::{DAMAGED, damage};
-use rehearsal_protocols_common::events::consensus::{Event, Voter};
-use rehearsal_protocols_common::machine::Machine;
-use rehearsal_protocols_common::quorum::Quorums;
-use rehearsal_protocols_common::session::Replica;
 
 /// A server.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -16,6 +16,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use rehearsal_protocols_common::ballot::Ballot;
+use rehearsal_protocols_common::events::consensus::Event;
+use rehearsal_protocols_common::machine::Machine;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::view::View;
@@ -25,9 +28,6 @@ use super::{Rank, Server, peers, quorums};
 use crate::multi_paxos::log::{Proposal, Snapshot, Value};
 use crate::multi_paxos::message::Reports;
 use crate::multi_paxos::{Bug, Fx, Message, Record, Timer, probes};
-use rehearsal_protocols_common::ballot::Ballot;
-use rehearsal_protocols_common::events::consensus::Event;
-use rehearsal_protocols_common::machine::Machine;
 
 /// What a candidate remembers.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -1,10 +1,9 @@
 //! By which configuration every node counts.
 
-use rehearsal_sim::invariant::{Cluster, Note};
-use rehearsal_sim::protocol::NodeId;
-
 use rehearsal_protocols_common::configuration::{Configuration, Members};
 use rehearsal_protocols_common::events::consensus::Event;
+use rehearsal_sim::invariant::{Cluster, Note};
+use rehearsal_sim::protocol::NodeId;
 
 /// The configuration of each node. A node that never says counts by all nodes of the first role.
 #[derive(Clone, Debug)]

@@ -12,12 +12,12 @@
 //! logs, and the configuration of each node. Cost: nothing for most events; for a change of the
 //! configuration, a step for each node.
 
+use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, Shared};
 use rehearsal_sim::protocol::NodeId;
 
 use super::configurations::Configurations;
 use super::mirror::Mirror;
-use rehearsal_protocols_common::events::consensus::Event;
 
 /// The property.
 pub const INVARIANT: Invariant<Event> = Invariant {

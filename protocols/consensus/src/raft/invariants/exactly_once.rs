@@ -4,10 +4,10 @@
 //! A command's digest holds its session and its serial, so no two operations share one. State: for each
 //! command that took effect, where. Cost: one lookup an entry.
 
+use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note};
 
 use crate::invariants::table::Table;
-use rehearsal_protocols_common::events::consensus::Event;
 
 /// The property.
 pub const INVARIANT: Invariant<Event> = Invariant {

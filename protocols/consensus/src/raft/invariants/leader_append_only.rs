@@ -5,9 +5,8 @@
 //! `ClientRequest`, the only action by which a leader changes its log. State: each leader's last
 //! index. Cost: one comparison an entry.
 
-use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note};
-
 use rehearsal_protocols_common::events::consensus::Event;
+use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note};
 
 /// The property.
 pub const INVARIANT: Invariant<Event> = Invariant {

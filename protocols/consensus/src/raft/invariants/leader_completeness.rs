@@ -13,14 +13,14 @@
 
 use std::collections::BTreeMap;
 
+use rehearsal_protocols_common::configuration::Configuration;
+use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, Shared};
 use rehearsal_sim::protocol::NodeId;
 
 use super::configurations::Configurations;
 use super::mirror::Mirror;
 use crate::invariants::before;
-use rehearsal_protocols_common::configuration::Configuration;
-use rehearsal_protocols_common::events::consensus::Event;
 
 /// The property.
 pub const INVARIANT: Invariant<Event> = Invariant {

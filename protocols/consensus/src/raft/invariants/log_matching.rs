@@ -7,12 +7,12 @@
 
 use std::collections::BTreeMap;
 
+use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, Shared};
 use rehearsal_sim::protocol::NodeId;
 
 use super::mirror::{Cell, Mirror};
 use crate::invariants::before;
-use rehearsal_protocols_common::events::consensus::Event;
 
 /// The property.
 pub const INVARIANT: Invariant<Event> = Invariant {

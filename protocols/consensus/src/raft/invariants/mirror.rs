@@ -3,10 +3,9 @@
 //! `prefix(i) = mix(prefix(i - 1), term(i), command(i))`, so two logs agree up to an index exactly if
 //! their prefixes there are equal: comparing whole logs costs one comparison.
 
+use rehearsal_protocols_common::events::consensus::{Base, Event};
 use rehearsal_sim::invariant::{Cluster, Ghost, Note};
 use rehearsal_sim::protocol::NodeId;
-
-use rehearsal_protocols_common::events::consensus::{Base, Event};
 
 /// What a node has at one index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

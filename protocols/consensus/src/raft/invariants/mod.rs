@@ -32,10 +32,10 @@ mod mirror;
 pub mod one_vote;
 pub mod terms_grow;
 
+use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_sim::invariant::Invariant;
 
 use crate::invariants::{election_safety, state_machine_safety};
-use rehearsal_protocols_common::events::consensus::Event;
 
 /// All of them, in the order of Figure 3.
 pub const ALL: &[Invariant<Event>] = &[

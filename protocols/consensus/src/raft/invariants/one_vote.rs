@@ -4,10 +4,9 @@
 //! TLA+: `votedFor` changes in `UpdateTerm` only, once it is set. What is judged is the promise: the vote
 //! as it is noted when it is durable. State: each node's latest vote. Cost: one comparison a vote.
 
+use rehearsal_protocols_common::events::consensus::{Base, Event};
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note};
 use rehearsal_sim::protocol::NodeId;
-
-use rehearsal_protocols_common::events::consensus::{Base, Event};
 
 /// The property.
 pub const INVARIANT: Invariant<Event> = Invariant {

@@ -5,9 +5,8 @@
 //! State: per node the latest term that it let others know, and its commit index. Cost: one comparison
 //! an event.
 
-use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note};
-
 use rehearsal_protocols_common::events::consensus::{Base, Event};
+use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note};
 
 /// The property.
 pub const INVARIANT: Invariant<Event> = Invariant {

@@ -23,6 +23,8 @@
 
 use std::sync::Arc;
 
+use rehearsal_protocols_common::events::consensus::{Base, Event};
+use rehearsal_protocols_common::machine::Machine;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
 
@@ -30,8 +32,6 @@ use super::Server;
 use crate::raft::log::Log;
 use crate::raft::snapshot::Snapshot;
 use crate::raft::{Bug, Fx, Message, Record, probes};
-use rehearsal_protocols_common::events::consensus::{Base, Event};
-use rehearsal_protocols_common::machine::Machine;
 
 /// A snapshot on its way, as its sender or its receiver knows it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -23,6 +23,8 @@
 
 use std::collections::BTreeSet;
 
+use rehearsal_protocols_common::events::consensus::Event;
+use rehearsal_protocols_common::machine::Machine;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
 
@@ -30,8 +32,6 @@ use super::replication::Leader;
 use super::{Rank, Server};
 use crate::raft::log::Command;
 use crate::raft::{Bug, Fx, Message, Timer, probes};
-use rehearsal_protocols_common::events::consensus::Event;
-use rehearsal_protocols_common::machine::Machine;
 
 impl<M: Machine> Server<M> {
     /// The election timeout rang: no leader was heard of for too long, unless the timer is early.

@@ -8,8 +8,9 @@
 //!
 //! One refusal a conflicting term, instead of one an entry.
 
-use super::Server;
 use rehearsal_protocols_common::machine::Machine;
+
+use super::Server;
 
 impl<M: Machine> Server<M> {
     /// The term of a follower's entry at an index, and the first index of that term in its log.

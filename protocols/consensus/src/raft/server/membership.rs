@@ -21,6 +21,9 @@
 //! long either (thesis, 4.2.1). A leader that is no voter any more goes on until that is committed, does
 //! not count itself, and steps down then (4.2.2). It tells those who leave once that they may.
 
+use rehearsal_protocols_common::configuration::{Configuration, Members};
+use rehearsal_protocols_common::events::consensus::Event;
+use rehearsal_protocols_common::machine::Machine;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::time::LocalTime;
@@ -30,9 +33,6 @@ use super::{Rank, Server};
 use crate::raft::config::MembershipChange;
 use crate::raft::log::Command;
 use crate::raft::{Bug, Fx, Message, Role, probes};
-use rehearsal_protocols_common::configuration::{Configuration, Members};
-use rehearsal_protocols_common::events::consensus::Event;
-use rehearsal_protocols_common::machine::Machine;
 
 /// The configurations a server knows of, each with the index of its entry.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

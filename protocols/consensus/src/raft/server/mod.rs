@@ -28,6 +28,12 @@ mod transfer;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use rehearsal_protocols_common::configuration::Configuration;
+use rehearsal_protocols_common::digest;
+use rehearsal_protocols_common::disk::{DAMAGED, damage};
+use rehearsal_protocols_common::events::consensus::{Event, Logged, Voter};
+use rehearsal_protocols_common::machine::Machine;
+use rehearsal_protocols_common::session::Replica;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::{Input, NodeId, Standing, Survivor};
 use rehearsal_sim::time::{LocalTime, Span, SpanRange};
@@ -40,12 +46,6 @@ use crate::raft::{Bug, Fx, Message, OUTSIDER, Raft, Record, Timer, probes};
 use compaction::Transfer;
 use membership::Membership;
 use reads::Read;
-use rehearsal_protocols_common::configuration::Configuration;
-use rehearsal_protocols_common::digest;
-use rehearsal_protocols_common::disk::{DAMAGED, damage};
-use rehearsal_protocols_common::events::consensus::{Event, Logged, Voter};
-use rehearsal_protocols_common::machine::Machine;
-use rehearsal_protocols_common::session::Replica;
 use replication::Leader;
 
 /// A server. The names are those of Figure 2.

@@ -12,11 +12,11 @@
 //! ever: where it alone is not heard, or hears nobody, its followers or it itself give up after an
 //! election timeout.
 
+use rehearsal_protocols_common::machine::Machine;
 use rehearsal_sim::protocol::NodeId;
 
 use super::{Rank, Server};
 use crate::raft::{Fx, probes};
-use rehearsal_protocols_common::machine::Machine;
 
 impl<M: Machine> Server<M> {
     /// A leader of the current term spoke, or may have spoken before this server started.

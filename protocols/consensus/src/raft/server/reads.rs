@@ -19,13 +19,13 @@
 //! theirs: hence the margin. A clock that stands still while its process does not run (a suspended
 //! virtual machine) breaks every margin; that is outside the promise.
 
+use rehearsal_protocols_common::machine::{Machine, OperationOf};
+use rehearsal_protocols_common::session::Session;
 use rehearsal_sim::mutant;
 
 use super::{Rank, Server};
 use crate::raft::config::Reads;
 use crate::raft::{Bug, Fx, Message, probes};
-use rehearsal_protocols_common::machine::{Machine, OperationOf};
-use rehearsal_protocols_common::session::Session;
 
 /// A read that waits for a round.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

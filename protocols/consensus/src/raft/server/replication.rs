@@ -13,6 +13,9 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use rehearsal_protocols_common::events::consensus::Event;
+use rehearsal_protocols_common::machine::Machine;
+use rehearsal_protocols_common::session::Session;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::view::View;
@@ -23,9 +26,6 @@ use super::transfer::Transfer;
 use super::{Rank, Server};
 use crate::raft::log::{Command, Entries, Entry};
 use crate::raft::{Bug, Fx, Message, Record, Role, Timer, probes};
-use rehearsal_protocols_common::events::consensus::Event;
-use rehearsal_protocols_common::machine::Machine;
-use rehearsal_protocols_common::session::Session;
 
 /// What only a leader remembers; made anew by each election. The lists are indexed by server, which
 /// is by node, as servers are the first role.

@@ -13,15 +13,15 @@
 
 use std::collections::BTreeMap;
 
+use rehearsal_protocols_common::clerk::Known;
+use rehearsal_protocols_common::events::consensus::{Base, Event};
+use rehearsal_protocols_common::machine::{Machine, OperationOf};
+use rehearsal_protocols_common::session::Session;
 use rehearsal_sim::mutant;
 
 use super::{Rank, Server};
 use crate::raft::log::Command;
 use crate::raft::{Bug, Fx, Message, probes};
-use rehearsal_protocols_common::clerk::Known;
-use rehearsal_protocols_common::events::consensus::{Base, Event};
-use rehearsal_protocols_common::machine::{Machine, OperationOf};
-use rehearsal_protocols_common::session::Session;
 
 impl<M: Machine> Server<M> {
     /// A client's request; reads too go through the log (Section 8), unless `reads` says otherwise. A

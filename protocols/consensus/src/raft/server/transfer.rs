@@ -9,12 +9,12 @@
 //! The leader takes no new requests meanwhile, brings the successor's log up to its own, and tells it to
 //! stand. If nothing comes of it within an election timeout it goes on as before.
 
+use rehearsal_protocols_common::machine::Machine;
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::time::LocalTime;
 
 use super::{Rank, Server};
 use crate::raft::{Fx, Message, probes};
-use rehearsal_protocols_common::machine::Machine;
 
 /// A transfer under way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use rehearsal_protocols_testing::{fault, plan};
 use rehearsal_sim::law::Law;
 use rehearsal_sim::plan::{
     Damage, DiskFault, Expect, Fault, Plan, PlannedFault, Supervisor, Target,
@@ -13,7 +14,6 @@ use rehearsal_sim::record::Record;
 use rehearsal_sim::time::Span;
 
 use super::{raft, run};
-use rehearsal_protocols_testing::{fault, plan};
 
 /// Disks fail in every way there is, but for those that Raft can not notice; processes crash, with
 /// torn writes, and the network falls apart.

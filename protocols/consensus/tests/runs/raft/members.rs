@@ -1,5 +1,6 @@
 //! Snapshots and changes of the voters, by hand and at random.
 
+use rehearsal_protocols_testing::{fault, plan};
 use rehearsal_sim::plan::{Fault, Plan, PlannedFault, Target};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::random::{Purpose, Seed, Stream};
@@ -7,7 +8,6 @@ use rehearsal_sim::record::Judgement;
 use serde_json::{Value, json};
 
 use super::{raft, run};
-use rehearsal_protocols_testing::{fault, plan};
 
 /// Servers crash, are cut off and stand still, while snapshots are taken and voters come and go.
 fn leader_faults(seed: u64, config: &Value) -> Plan {

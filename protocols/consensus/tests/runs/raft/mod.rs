@@ -4,6 +4,7 @@ mod disks;
 mod members;
 mod options;
 
+use rehearsal_protocols_testing::{fault, leader_faults, plan};
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::law::Law;
 use rehearsal_sim::plan::{Fault, Plan, Target, Watch};
@@ -11,8 +12,6 @@ use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::random::Chance;
 use rehearsal_sim::record::{Judgement, Record};
 use rehearsal_sim::time::Span;
-
-use rehearsal_protocols_testing::{fault, leader_faults, plan};
 
 fn raft() -> &'static Entry {
     &rehearsal_protocols_consensus::entries::RAFT

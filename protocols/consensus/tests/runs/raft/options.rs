@@ -1,5 +1,7 @@
 //! Raft's options: alone and together, on bad days and by hand.
 
+use rehearsal_protocols_consensus::raft::Bug;
+use rehearsal_protocols_testing::{leader_faults, plan};
 use rehearsal_sim::bug::PlantedBug;
 use rehearsal_sim::plan::{Fault, Plan, PlannedFault, Target};
 use rehearsal_sim::protocol::NodeId;
@@ -8,8 +10,6 @@ use rehearsal_sim::time::SimTime;
 use serde_json::{Value, json};
 
 use super::{raft, run, said};
-use rehearsal_protocols_consensus::raft::Bug;
-use rehearsal_protocols_testing::{leader_faults, plan};
 
 fn with(options: &Value, servers: u32) -> Plan {
     let mut plan = plan(raft(), &[servers, 4], leader_faults());

@@ -6,12 +6,12 @@ mod shrink;
 mod units;
 mod words;
 
+use rehearsal_core::service::Outcome;
+
 use self::order::Orders;
 use self::words::Scene;
 use super::super::{Bar, Explanation};
 use crate::linearizable::erased::{Call, Model, Reply, Value};
-
-use rehearsal_core::service::Outcome;
 
 /// Larger parts of a history are not drawn.
 const DRAWN: usize = 64;

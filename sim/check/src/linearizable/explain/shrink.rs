@@ -4,13 +4,13 @@
 //! are left out together at first. Where single operations are left out after that, the rest has to
 //! have an order if it were not for the culprit, and if it were not for real time.
 
+use rehearsal_core::service::Outcome;
+use rehearsal_core::time::SimTime;
+
 use super::super::Budget;
 use super::super::decide::{Decision, decide};
 use super::{end, is_known, units};
 use crate::linearizable::erased::{Call, Model, Reply};
-
-use rehearsal_core::service::Outcome;
-use rehearsal_core::time::SimTime;
 
 /// So many operations may be judged on the way, each time one.
 const WORK: usize = 4_000_000;

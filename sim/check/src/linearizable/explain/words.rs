@@ -2,11 +2,12 @@
 
 use std::fmt::Write as _;
 
+use rehearsal_core::service::Outcome;
+use rehearsal_core::time::{SimTime, Span};
+
 use super::super::problem::{Problem, Rule};
 use super::{end, is_known};
 use crate::linearizable::erased::{Call, Model, Reply, State};
-use rehearsal_core::service::Outcome;
-use rehearsal_core::time::{SimTime, Span};
 
 /// An instant for people: short where it is early, else with microseconds.
 fn when(at_ns: u64) -> String {

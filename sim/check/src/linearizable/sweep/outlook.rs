@@ -5,10 +5,11 @@
 //! Only objects whose states that matter form a forest have an outlook: every such state comes
 //! about by blind writes or from exactly one other such state. Unique written values make it so.
 
-use super::plan::{Classes, Plan};
-use super::states::{States, UNSEEN};
 use rehearsal_core::service::Accepts;
 use rehearsal_core::sort::CompactSort;
+
+use super::plan::{Classes, Plan};
+use super::states::{States, UNSEEN};
 
 /// When the operations waiting for something are called and return, at the latest.
 #[derive(Clone, Copy, Debug, Default)]

@@ -1,11 +1,11 @@
 //! The operations of one object and their events in the order of time.
 
+use rehearsal_core::service::{Accepts, Outcome};
+use rehearsal_core::sort::CompactSort;
+use rehearsal_core::time::SimTime;
+
 use crate::alike::alike;
 use crate::linearizable::erased::{Call, Model, State, Value};
-use rehearsal_core::sort::CompactSort;
-
-use rehearsal_core::service::{Accepts, Outcome};
-use rehearsal_core::time::SimTime;
 
 /// The event number of a return that never comes.
 pub(in crate::linearizable) const NEVER: usize = usize::MAX;

@@ -1,11 +1,12 @@
 //! The sweep over the events of one object.
 
+use rehearsal_core::service::Accepts;
+
 use super::bits::Bits;
 use super::config::{Antichain, Config};
 use super::outlook::Outlook;
 use super::plan::{Classes, Event, Plan};
 use super::states::{States, UNSEEN};
-use rehearsal_core::service::Accepts;
 
 /// As many comparisons with others cost as much of the budget as one configuration.
 const COMPARISONS: u64 = 64;

@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rehearsal_core::service::Accepts;
+
 use super::plan::{Op, Plan};
 use crate::alike::alike;
 use crate::linearizable::erased::{Model, State};
-use rehearsal_core::service::Accepts;
 
 /// Stands for every state that no reply of the history depends on.
 pub(in crate::linearizable) const UNSEEN: usize = 0;
