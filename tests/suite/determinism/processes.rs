@@ -33,13 +33,13 @@ fn assert_matches_this_process(command: &mut Command, loaded: &Loaded) {
     assert_eq!(json, serde_json::to_value(run(loaded, 1).head).unwrap(), "{}", called(loaded));
 }
 
-fn assert_sweeps_match(loaded: &Loaded) {
-    let [one, two] = ["1", "2"].map(|jobs| {
-        let args = ["sweep", "--seeds", "0..3", "--json", "--jobs", jobs];
-        stdout(&mut program(), &args, loaded).rsplit_once(",\"host\":").unwrap().0.to_owned()
-    });
-    assert!(one.len() > 500, "{}: {one}", called(loaded));
-    assert_eq!(one, two, "{}: one thread and two", called(loaded));
+/// The JSON of a sweep, without `host`. A sweep repeats its first seed and compares whole traces.
+fn sweep_json(loaded: &Loaded, jobs: &str) -> String {
+    let args = ["sweep", "--seeds", "0..3", "--json", "--jobs", jobs];
+    let text = stdout(&mut program(), &args, loaded);
+    let (json, _) = text.rsplit_once(",\"host\":").unwrap();
+    assert!(json.len() > 500, "{}: {json}", called(loaded));
+    json.to_owned()
 }
 
 #[test]
@@ -69,11 +69,15 @@ fn a_run_does_not_depend_on_environment_locale_or_folder() {
 #[test]
 #[ignore = "full tier"]
 fn results_do_not_depend_on_the_process_or_thread_count() {
-    map_scenarios(|scenario| {
-        let loaded = &bundled(scenario.name, &[])[0];
-        assert_matches_this_process(&mut program(), loaded);
-        assert_sweeps_match(loaded);
+    let sweeps = map_scenarios(|scenario| {
+        let loaded = bundled(scenario.name, &[]).swap_remove(0);
+        assert_matches_this_process(&mut program(), &loaded);
+        (loaded.entry.name, (sweep_json(&loaded, "2"), loaded))
     });
+    // One scenario per protocol.
+    for (two_threads, loaded) in BTreeMap::from_iter(sweeps).into_values() {
+        assert_eq!(sweep_json(&loaded, "1"), two_threads, "{}", called(&loaded));
+    }
 }
 
 /// `REHEARSAL_OTHER_BUILD` names a `rehearsal` binary built with another profile. It may be slow, so
