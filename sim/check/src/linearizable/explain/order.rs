@@ -1,9 +1,11 @@
 //! Every order of a few operations.
 
-use std::collections::BTreeSet;
+use rehearsal_core::sort::CompactSort;
 
 use super::{end, is_known, reply};
-use crate::linearizable::erased::{Call, Model, Reply, State};
+use crate::linearizable::erased::{Call, Model, Reply};
+use crate::linearizable::intern::{Interner, Memo};
+use crate::linearizable::table::{INITIAL, StateTable};
 
 /// At most so many operations.
 const MOST: usize = 64;
@@ -19,8 +21,16 @@ pub(super) struct Orders<'p> {
     due: u64,
     /// Those that must come before each.
     before: Vec<u64>,
+    /// All but the culprit in the order they are tried: those with a reply first, by their end.
+    ranked: Vec<usize>,
+    states: Box<dyn StateTable>,
+    /// The state after an operation, or zero where it returns another reply.
+    transitions: Memo,
     steps: usize,
 }
+
+/// A set of search nodes: the operations placed so far, and the resulting state.
+type Visited = Interner<(u64, u32)>;
 
 impl<'p> Orders<'p> {
     pub(super) fn new(model: Model, part: &'p [Call<'p>], at: usize) -> Option<Orders<'p>> {
@@ -31,12 +41,17 @@ impl<'p> Orders<'p> {
             (0..part.len()).filter(|&i| is(i)).fold(0, |set, i| set | 1_u64 << i)
         };
         let before = |call: &Call| set(&|i| is_known(&part[i]) && end(&part[i]) < call.called.0);
+        let mut ranked: Vec<usize> = (0..part.len()).filter(|&i| i != at).collect();
+        ranked.compact_sort_by_key(|&i| (!is_known(&part[i]), end(&part[i])));
         Some(Orders {
             model,
             part,
             at,
             due: set(&|i| i != at && is_known(&part[i])),
             before: part.iter().map(before).collect(),
+            ranked,
+            states: model.table(0),
+            transitions: Memo::default(),
             steps: 0,
         })
     }
@@ -45,49 +60,63 @@ impl<'p> Orders<'p> {
     pub(super) fn find(&mut self) -> Option<Vec<(usize, String)>> {
         self.steps = STEPS;
         let mut path = Vec::new();
-        let mut failed = BTreeSet::new();
-        self.complete(0, &self.model.initial(), &mut path, &mut failed).then_some(path)
+        let is_found = self.complete(0, INITIAL, &mut path, &mut Visited::default());
+        let shown =
+            |&(index, state): &(usize, u32)| (index, format!("{:?}", self.states.get(state)));
+        is_found.then(|| path.iter().map(shown).collect())
     }
 
-    /// The operations that may come next, those that must be placed first.
-    fn next(&self, placed: u64) -> Vec<usize> {
-        let is_next = |&i: &usize| placed >> i & 1 == 0 && self.before[i] & !placed & self.due == 0;
-        let rank = |i: usize| (!is_known(&self.part[i]), end(&self.part[i]), i);
-        let all = (0..self.part.len()).filter(|&i| i != self.at).filter(is_next);
-        let mut next: Vec<(bool, u64, usize)> = all.map(rank).collect();
-        next.sort();
-        next.into_iter().map(|(_, _, i)| i).collect()
+    /// Whether an operation may come next.
+    fn is_ready(&self, placed: u64, index: usize) -> bool {
+        placed >> index & 1 == 0 && self.before[index] & !placed & self.due == 0
     }
 
-    /// Where an operation leads; `None` if it would reply something else.
-    fn step(&self, state: &State, index: usize) -> Option<State> {
+    /// The state after an operation; `None` if it would return another reply.
+    fn step(&mut self, state: u32, index: usize) -> Option<u32> {
+        let key = u32::try_from(index).expect("at most 64 operations");
+        if let Some(known) = self.transitions.get(state, key) {
+            return (known != 0).then_some(known);
+        }
         let call = &self.part[index];
-        self.model.step(state, call.operation, reply(call))
+        let after = self.states.step(state, call.operation, reply(call), true);
+        self.transitions.insert(state, key, after.unwrap_or(0));
+        after
+    }
+
+    /// The first operation from `rank` on that can come next, and the state after it. Advances `rank`.
+    fn next(&mut self, placed: u64, state: u32, rank: &mut usize) -> Option<(usize, u32)> {
+        loop {
+            *rank += self.ranked[*rank..].iter().position(|&i| self.is_ready(placed, i))? + 1;
+            let index = self.ranked[*rank - 1];
+            if let Some(after) = self.step(state, index) {
+                return Some((index, after));
+            }
+        }
     }
 
     fn complete(
         &mut self,
         placed: u64,
-        state: &State,
-        path: &mut Vec<(usize, String)>,
-        failed: &mut BTreeSet<(u64, State)>,
+        state: u32,
+        path: &mut Vec<(usize, u32)>,
+        failed: &mut Visited,
     ) -> bool {
         if self.due & !placed == 0 {
             return true;
         }
-        if self.steps == 0 || failed.contains(&(placed, state.clone())) {
+        if self.steps == 0 || failed.find(&(placed, state)).is_some() {
             return false;
         }
         self.steps -= 1;
-        for index in self.next(placed) {
-            let Some(after) = self.step(state, index) else { continue };
-            path.push((index, format!("{after:?}")));
-            if self.complete(placed | 1 << index, &after, path, failed) {
+        let mut rank = 0;
+        while let Some((index, after)) = self.next(placed, state, &mut rank) {
+            path.push((index, after));
+            if self.complete(placed | 1 << index, after, path, failed) {
                 return true;
             }
             path.pop();
         }
-        failed.insert((placed, state.clone()));
+        failed.number((placed, state));
         false
     }
 
@@ -95,18 +124,21 @@ impl<'p> Orders<'p> {
     pub(super) fn replies(&mut self, most: usize) -> Vec<Reply> {
         self.steps = STEPS;
         let mut found: Vec<Reply> = Vec::new();
-        let mut seen = BTreeSet::new();
-        let mut failed = BTreeSet::new();
-        let mut stack = vec![(0, self.model.initial())];
+        let mut seen = Visited::default();
+        let mut failed = Visited::default();
+        let mut stack = vec![(0, INITIAL)];
         while let Some((placed, state)) = stack.pop() {
-            if self.steps == 0 || !seen.insert((placed, state.clone())) {
+            let known = seen.len();
+            if self.steps == 0 || (seen.number((placed, state)) as usize) < known {
                 continue;
             }
             self.steps -= 1;
-            if self.before[self.at] & !placed & self.due == 0 {
-                let (after, reply) = self.model.apply(&state, self.part[self.at].operation);
+            if self.is_ready(placed, self.at) {
+                let operation = self.part[self.at].operation;
+                let (_, reply) = self.model.apply(&self.states.get(state), operation);
                 if let Err(place) = found.binary_search(&reply)
-                    && self.complete(placed, &after, &mut Vec::new(), &mut failed)
+                    && let Some(after) = self.states.step(state, operation, None, true)
+                    && self.complete(placed, after, &mut Vec::new(), &mut failed)
                 {
                     found.insert(place, reply);
                     if found.len() > most {
@@ -114,10 +146,9 @@ impl<'p> Orders<'p> {
                     }
                 }
             }
-            for index in self.next(placed) {
-                if let Some(after) = self.step(&state, index) {
-                    stack.push((placed | 1 << index, after));
-                }
+            let mut rank = 0;
+            while let Some((index, after)) = self.next(placed, state, &mut rank) {
+                stack.push((placed | 1 << index, after));
             }
         }
         found
