@@ -1,5 +1,5 @@
 //! One case per exit code. 130 is in `interrupts`; 101, a bug of ours, is provoked in
-//! `src/cli/exec.rs`.
+//! `src/cli/mod.rs`.
 
 use crate::support::Place;
 

@@ -1,4 +1,4 @@
-//! What a verdict on a history costs: `cargo bench -p rehearsal-sim --bench check`.
+//! What a verdict on a history costs: `cargo bench -p rehearsal-check --bench check`.
 //!
 //! Each row is a history, judged from its calls to the verdict, without the explanation. Times are
 //! processor time, the least of several repetitions. The ratio is to what nobody can do without:
@@ -29,7 +29,10 @@ use model::{Op, Reply, Seq};
 
 /// Measures what verdicts on histories cost.
 #[derive(Debug, Parser)]
-#[command(bin_name = "cargo bench -p rehearsal-sim --bench check --", disable_version_flag = true)]
+#[command(
+    bin_name = "cargo bench -p rehearsal-check --bench check --",
+    disable_version_flag = true
+)]
 struct Options {
     /// Only histories of up to 10 000 operations, and fewer repetitions.
     #[arg(long)]

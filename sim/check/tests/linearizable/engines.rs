@@ -1,6 +1,6 @@
 //! Each engine on its own, against trying every order.
 //!
-//! `REHEARSAL_HISTORIES=10000000 cargo test -p rehearsal-sim --test linearizable engines` tries
+//! `REHEARSAL_HISTORIES=10000000 cargo test -p rehearsal-check --test linearizable engines` tries
 //! more.
 
 use rehearsal_check::{Budget, Engine, Verdict, decided_by, linearizable_by};
