@@ -24,11 +24,11 @@ impl Hasher for Fixed {
     }
     #[inline]
     fn write(&mut self, bytes: &[u8]) {
-        let mut words = bytes.chunks_exact(8);
-        for word in &mut words {
-            self.mix(word.iter().rev().fold(0, |sum, byte| sum << 8 | u64::from(*byte)));
+        let (words, rest) = bytes.as_chunks();
+        for word in words {
+            self.mix(u64::from_le_bytes(*word));
         }
-        for byte in words.remainder() {
+        for byte in rest {
             self.mix(u64::from(*byte));
         }
     }
@@ -122,7 +122,8 @@ impl<T: Hash + Eq> Interner<T> {
 
     /// Where a hash belongs, and the part of it that is kept.
     fn place(&self, hash: u64) -> (usize, u64) {
-        let scattered = hash.wrapping_mul(SCATTER);
+        // A product carries bits upwards only, so the high half is folded in first.
+        let scattered = (hash ^ hash >> 32).wrapping_mul(SCATTER);
         let place = if self.is_scattered { scattered >> 20 } else { hash };
         (index(place & NUMBER) as usize & (self.cells.len() - 1), scattered & !NUMBER)
     }
@@ -239,6 +240,8 @@ mod tests {
             }
         }
         assert!(interner.is_scattered);
+        let longest = (0..2_000).map(|value| interner.cell(&(value << 40)).2).max();
+        assert!(longest < Some(WALK), "the longest probe sequence is {longest:?}");
         assert_eq!(interner.find(&(7 << 40)), Some(7));
     }
 
