@@ -161,7 +161,7 @@ fn violations_have_their_fields_and_kinds() {
         + "\n[[expect]]\np99_at_most = \"1ns\"\n[[expect]]\nprogress = true\n\
            [[fault]]\nat = \"1s\"\ncrash = \"servers\"\n";
     place.write("stuck.toml", text);
-    let json = place.run(&["run", "stuck.toml", "--json"]).exits(1).json();
+    let json = place.run(&["run", "stuck.toml", "--json", "--no-trace"]).exits(1).json();
     let kinds: Vec<(&str, &str)> = json["violations"]
         .as_array()
         .unwrap()

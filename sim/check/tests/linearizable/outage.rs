@@ -169,6 +169,7 @@ fn rounds(default: u32) -> u32 {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn outages_with_64_open_operations_are_judged() {
     outages(64, rounds(4));
 }
