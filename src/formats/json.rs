@@ -102,6 +102,7 @@ impl Reader<'_> {
             "expected value" | "key must be a string" => {
                 "put strings in double quotes, and no comma after the last element"
             }
+            "invalid escape" => "write a backslash as `\\\\`",
             _ => "",
         };
         self.source.error(at, format!("invalid JSON: {reason}"), help)
