@@ -87,6 +87,7 @@ fn demand(sums: &BTreeMap<String, i64>, least: &[(&str, i64)]) {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn within_the_budget_nothing_acknowledged_is_lost() {
     let sums = all_is_safe(0..60, Damage::WithinBudget);
     let least = [
@@ -104,6 +105,7 @@ fn within_the_budget_nothing_acknowledged_is_lost() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn beyond_the_budget_nobody_lies() {
     let sums = all_is_safe(1_000..1_040, Damage::BeyondBudget);
     demand(&sums, &[("ok", 10_000), ("server_damaged", 40), ("stuck", 10)]);

@@ -49,6 +49,7 @@ fn sums(seeds: std::ops::Range<u64>, config: impl Fn(u64) -> Value) -> impl Fn(&
 }
 
 #[test]
+#[ignore = "full tier"]
 fn snapshots_lose_nothing() {
     let sum = sums(
         0..40,
@@ -88,6 +89,7 @@ fn all_at(at: &str) -> Value {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn voters_come_and_go() {
     let sum = sums(0..60, changes);
     for name in ["change_held_back", "leader_removed", "snapshots_installed"] {

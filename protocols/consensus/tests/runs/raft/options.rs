@@ -19,6 +19,7 @@ fn with(options: &Value, servers: u32) -> Plan {
 
 /// Each option on its own, and all that go together. A transfer is asked for in the middle of the day.
 #[test]
+#[ignore = "full tier"]
 fn a_bad_day_breaks_nothing_whatever_the_options() {
     let all = json!({
         "pre_vote": true, "leader_stickiness": true, "check_quorum": true, "conflict_hints": true,
