@@ -217,6 +217,17 @@ impl Law {
             }
         })
     }
+
+    /// Like [`Law::compile`], with identical samples, but without a table for an exponential
+    /// distribution. Building one costs as much as 3,000 samples computed directly.
+    pub(crate) fn compile_for_few_draws(&self) -> Sampler {
+        match self {
+            Law::Exponential { mean } if self.check().is_ok() => {
+                Sampler(Compound::Exponential(mean.0 as f64).shape())
+            }
+            _ => self.compile(),
+        }
+    }
 }
 
 fn longest_of(spans: impl Iterator<Item = Span>) -> f64 {

@@ -112,15 +112,10 @@ pub(super) fn longest_weibull(scale: f64, shape: f64) -> f64 {
 /// The tail probability at which a table ends, 2^-(OCTAVES + 1).
 const LAST_TAIL: f64 = 1.0 / (1_u64 << (OCTAVES + 1)) as f64;
 
-/// The tail probability of each node of one side, from the end to the median.
-fn tails() -> impl Iterator<Item = f64> {
-    let octaves = (0..OCTAVES).scan(LAST_TAIL / 2.0, |start, _| {
-        *start *= 2.0;
-        Some(*start)
-    });
-    let nodes = octaves
-        .flat_map(|start| (0..CELLS).map(move |cell| start * (1.0 + cell as f64 / CELLS as f64)));
-    nodes.chain([0.5])
+/// The tail probability of a node, counted from the end of the table.
+fn tail(from_end: usize) -> f64 {
+    let octave = LAST_TAIL * (1_u64 << (from_end / CELLS)) as f64;
+    octave * (1.0 + (from_end % CELLS) as f64 / CELLS as f64)
 }
 
 impl Table {
@@ -128,8 +123,8 @@ impl Table {
         let fraction_bits = fraction_bits(quantiles(LAST_TAIL).above);
         let unit = (1_u64 << fraction_bits) as f64;
         let mut nodes = vec![0; 2 * SIDE + 1];
-        for (from_end, tail) in tails().enumerate() {
-            let Pair { below, above } = quantiles(tail);
+        for from_end in 0..=SIDE {
+            let Pair { below, above } = quantiles(tail(from_end));
             nodes[from_end] = to_units(below * unit);
             nodes[2 * SIDE - from_end] = to_units(above * unit);
         }
@@ -146,20 +141,7 @@ impl Table {
     /// grow.
     #[inline(never)]
     pub(super) fn draw(&self, bits: u64) -> u64 {
-        // All ones above the median, where distances and cells are counted from the other end.
-        let mirror = 0_u64.wrapping_sub(bits >> 63);
-        let distance = (bits ^ mirror).max(1 << END_BITS);
-        let octave = distance.leading_zeros(); // 1 next to the median, OCTAVES at the end
-        let within = distance << (octave + 1);
-        let cell_within = (within >> (64 - CELL_BITS)) as usize;
-        let from_end = (OCTAVES - octave) as usize * CELLS + cell_within;
-        // Above the median this is 2 * SIDE - 1 - from_end, without a branch to mispredict.
-        let turn = 0_usize.wrapping_sub((bits >> 63) as usize);
-        let cell = (from_end ^ turn).wrapping_add((2 * SIDE) & turn);
-        let along = (within << CELL_BITS) ^ mirror;
-        let (low, high) = (self.nodes[cell], self.nodes[cell + 1]);
-        let units = low + scale(along, high - low);
-        (units + ((1 << self.fraction_bits) >> 1)) >> self.fraction_bits
+        interpolate(bits, self.fraction_bits, |node| self.nodes[node])
     }
 
     /// The mean in units of 2^-16 ns, by exact integration of what [`Table::draw`] interpolates.
@@ -176,6 +158,34 @@ impl Table {
             .sum();
         (ends + lines) >> (48 + self.fraction_bits)
     }
+}
+
+/// The same value as `exponential(mean).draw(bits)`, from the two table nodes that it needs.
+pub(super) fn draw_exponential(mean: f64, bits: u64) -> u64 {
+    let fraction_bits = fraction_bits(longest_exponential(mean));
+    interpolate(bits, fraction_bits, |node| {
+        let Pair { below, above } = exponential_pair(mean, tail(node.min(2 * SIDE - node)));
+        to_units(if node < SIDE { below } else { above } * (1_u64 << fraction_bits) as f64)
+    })
+}
+
+/// Interpolates between the two nodes around the probability `bits / 2^64`.
+#[inline(always)]
+fn interpolate(bits: u64, fraction_bits: u32, node: impl Fn(usize) -> u64) -> u64 {
+    // All ones above the median, where distances and cells are counted from the other end.
+    let mirror = 0_u64.wrapping_sub(bits >> 63);
+    let distance = (bits ^ mirror).max(1 << END_BITS);
+    let octave = distance.leading_zeros(); // 1 next to the median, OCTAVES at the end
+    let within = distance << (octave + 1);
+    let cell_within = (within >> (64 - CELL_BITS)) as usize;
+    let from_end = (OCTAVES - octave) as usize * CELLS + cell_within;
+    // Above the median this is 2 * SIDE - 1 - from_end, without a branch to mispredict.
+    let turn = 0_usize.wrapping_sub((bits >> 63) as usize);
+    let cell = (from_end ^ turn).wrapping_add((2 * SIDE) & turn);
+    let along = (within << CELL_BITS) ^ mirror;
+    let (low, high) = (node(cell), node(cell + 1));
+    let units = low + scale(along, high - low);
+    (units + ((1 << fraction_bits) >> 1)) >> fraction_bits
 }
 
 /// How many bits behind the point still leave room for a quantile of `longest` nanoseconds.

@@ -33,8 +33,8 @@ impl FaultLaws {
             key: key(planned, twin(place) as u64),
             pace: match &planned.when {
                 When::At(_) => None,
-                When::Every { gap, .. } => Some(gap.compile()),
-                When::On(trigger) => Some(trigger.after.compile()),
+                When::Every { gap, .. } => Some(gap.compile_for_few_draws()),
+                When::On(trigger) => Some(trigger.after.compile_for_few_draws()),
             },
             own: planned.fault.laws().into_iter().map(|law| Arc::new(law.compile())).collect(),
         };
