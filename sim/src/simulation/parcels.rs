@@ -1,6 +1,10 @@
 //! Copies under way that more happens to than that they arrive: they wait for a wire or for a clog to
 //! end, go from place to place, or arrive corrupt. Plain networks have none.
 
+use std::collections::BTreeMap;
+
+use rehearsal_core::sort::CompactSort;
+
 use super::engine::Engine;
 use super::event::Due;
 use super::network::{Address, Fate, Sent, Way};
@@ -40,8 +44,9 @@ enum Stage {
 pub(crate) struct Parcels {
     slots: Vec<Option<Parcel>>,
     free: Vec<u32>,
-    /// Those that wait for a clog to end, in the order they were sent.
-    clogged: Vec<u32>,
+    /// Clogged messages by link and kind, which a fault treats alike. Each has its sequence number.
+    clogged: BTreeMap<(u64, usize), Vec<(u64, u32)>>,
+    clogged_so_far: u64,
 }
 
 impl Parcels {
@@ -125,7 +130,9 @@ impl<'a> dyn Engine<'a> + '_ {
             }
             Way::Clogged => {
                 parcel.stage = Stage::Clogged;
-                world.parcels.clogged.push(number);
+                let Parcels { clogged, clogged_so_far, .. } = &mut world.parcels;
+                *clogged_so_far += 1;
+                clogged.entry((at.link, at.kind())).or_default().push((*clogged_so_far, number));
             }
             Way::Over(line) => match world.network.transmit(world.now, (at, line), number, bytes) {
                 Sent::AtOnce => self.emerge(number, way),
@@ -218,7 +225,17 @@ impl<'a> dyn Engine<'a> + '_ {
         for wire in world.network.retune(world.now) {
             self.schedule_wire(wire);
         }
-        for number in std::mem::take(&mut self.world_mut().parcels.clogged) {
+        let world = self.world_mut();
+        let mut released = Vec::new();
+        world.parcels.clogged.retain(|_, waiting| {
+            let first = world.parcels.slots[waiting[0].1 as usize].as_ref().expect(IS_THERE);
+            if world.network.way(first.at, first.place, first.hop) != Way::Clogged {
+                released.append(waiting);
+            }
+            !waiting.is_empty()
+        });
+        released.compact_sort_by(Ord::cmp);
+        for (_, number) in released {
             self.send_on(number);
         }
     }

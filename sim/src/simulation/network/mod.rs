@@ -145,7 +145,8 @@ impl Network {
     /// Whether a cut stands between two nodes.
     #[inline(always)]
     pub(crate) fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
-        self.is_faulty && self.weather.cuts.iter().any(|cut| cut.shape.severs(from, to))
+        !self.weather.cuts.is_empty()
+            && self.weather.cuts.iter().any(|cut| cut.shape.severs(from, to))
     }
 
     /// Whether the network makes a second copy of a message.
@@ -208,6 +209,7 @@ impl Network {
     }
 
     /// The arrival on a link that may have to keep order.
+    #[inline(always)]
     fn in_order(&mut self, order: Order, line: Line, arrival: SimTime) -> SimTime {
         if order == Order::Reordering {
             return arrival;
@@ -218,6 +220,7 @@ impl Network {
     }
 
     /// Whether a fault that loses messages loses this copy: the worst of those under way decides.
+    #[inline(always)]
     fn lost_by_fault(&self, at: Address) -> bool {
         let worst = self.weather.loss(at);
         worst != Chance::NEVER && worst.hits(self.draw(KeyedPurpose::Loss, at)[0])
@@ -227,6 +230,7 @@ impl Network {
         chance != Chance::NEVER && chance.hits(self.draw(KeyedPurpose::Corrupt, at)[0])
     }
 
+    #[inline(always)]
     fn corrupted_by_fault(&self, at: Address) -> bool {
         let worst = self.weather.corrupt(at);
         worst != Chance::NEVER && worst.hits(self.draw(KeyedPurpose::Corrupt, at)[1])
@@ -234,6 +238,7 @@ impl Network {
 
     /// Whether a burst loses a copy: one of the link's own, or one of a fault's. The copy steps both
     /// chains on.
+    #[inline(always)]
     fn burst_loses(
         &mut self,
         own: Option<Burst>,

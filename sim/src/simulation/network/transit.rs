@@ -78,6 +78,7 @@ impl Network {
     }
 
     /// The bandwidth of a link now.
+    #[inline(always)]
     fn rate(&self, line: Line, law: WireLaw) -> Option<u64> {
         let is_about = |scope: &Scope| match line.as_edge() {
             Some(_) => scope.is_all(),

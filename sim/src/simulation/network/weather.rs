@@ -1,4 +1,4 @@
-//! Windows of bad weather: what faults change on some links for a while.
+//! The network faults that are active, indexed by what they change.
 
 use std::sync::Arc;
 
@@ -46,6 +46,7 @@ impl Scope {
         self.ends.is_empty() && self.kinds.is_none()
     }
 
+    #[inline(never)]
     fn holds(&self, at: Address) -> bool {
         self.holds_link(at.from(), at.to())
             && self.kinds.as_ref().is_none_or(|kinds| kinds[at.kind()])
@@ -58,29 +59,38 @@ impl Scope {
     }
 }
 
-/// One window under way, by the fault that made it.
+/// One active fault.
 #[derive(Debug)]
 struct Window {
     fault: usize,
-    /// The node it is about, of a fault that hits several one by one.
+    /// The affected node, if the fault affects several nodes one by one.
     part: Option<NodeId>,
     scope: Scope,
-    change: Change,
 }
 
-/// Everything that faults change now.
+/// The active faults that change one property of a link, oldest first.
+type Windows<T> = Vec<(Window, T)>;
+
+/// All active network faults. Each message looks up every property, so each has its own list.
 #[derive(Debug, Default)]
 pub(super) struct Weather {
     pub(super) cuts: Vec<Cut>,
-    /// In the order they began.
-    windows: Vec<Window>,
     /// The links of the topology that are cut, by the fault.
     pub(super) cut_edges: Vec<(usize, Vec<usize>)>,
+    loss: Windows<Chance>,
+    duplicate: Windows<Chance>,
+    corrupt: Windows<Chance>,
+    latency: Windows<Arc<Sampler>>,
+    burst: Windows<Burst>,
+    bandwidth: Windows<u64>,
+    clogs: Windows<()>,
+    /// The total length of these lists.
+    windows: usize,
 }
 
 impl Weather {
     pub(super) fn is_calm(&self) -> bool {
-        self.cuts.is_empty() && self.windows.is_empty() && self.cut_edges.is_empty()
+        self.cuts.is_empty() && self.windows == 0 && self.cut_edges.is_empty()
     }
 
     pub(super) fn begin(
@@ -89,93 +99,98 @@ impl Weather {
         scope: Scope,
         change: Change,
     ) {
-        self.windows.push(Window { fault, part, scope, change });
+        let window = Window { fault, part, scope };
+        self.windows += 1;
+        match change {
+            Change::Loss(chance) => self.loss.push((window, chance)),
+            Change::Duplicate(chance) => self.duplicate.push((window, chance)),
+            Change::Corrupt(chance) => self.corrupt.push((window, chance)),
+            Change::Latency(sampler) => self.latency.push((window, sampler)),
+            Change::Burst(burst) => self.burst.push((window, burst)),
+            Change::Bandwidth(rate) => self.bandwidth.push((window, rate)),
+            Change::Clog => self.clogs.push((window, ())),
+        }
     }
 
-    /// Ends what a fault began for one node.
+    /// Ends a fault for one node.
     pub(super) fn end_part(&mut self, fault: usize, node: NodeId) {
-        self.windows.retain(|window| window.fault != fault || window.part != Some(node));
+        self.retain(&|window| window.fault != fault || window.part != Some(node));
     }
 
-    /// Ends what a fault began.
+    /// Ends a fault.
     pub(super) fn end(&mut self, fault: usize) {
         self.cuts.retain(|cut| cut.fault != fault);
-        self.windows.retain(|window| window.fault != fault);
+        self.retain(&|window| window.fault != fault);
         self.cut_edges.retain(|(of, _)| *of != fault);
     }
 
-    /// What the windows about a message change, the latest last.
-    fn about(&self, at: Address) -> impl DoubleEndedIterator<Item = &Change> {
-        self.windows
-            .iter()
-            .filter(move |window| window.scope.holds(at))
-            .map(|window| &window.change)
+    fn retain(&mut self, keep: &dyn Fn(&Window) -> bool) {
+        fn kept<T>(windows: &mut Windows<T>, keep: &dyn Fn(&Window) -> bool) -> usize {
+            windows.retain(|(window, _)| keep(window));
+            windows.len()
+        }
+        self.windows = kept(&mut self.loss, keep)
+            + kept(&mut self.duplicate, keep)
+            + kept(&mut self.corrupt, keep)
+            + kept(&mut self.latency, keep)
+            + kept(&mut self.burst, keep)
+            + kept(&mut self.bandwidth, keep)
+            + kept(&mut self.clogs, keep);
     }
 
-    fn worst(&self, at: Address, of: impl Fn(&Change) -> Option<Chance>) -> Chance {
-        self.about(at).filter_map(of).max().unwrap_or(Chance::NEVER)
-    }
-
-    /// The worst loss counts.
     pub(super) fn loss(&self, at: Address) -> Chance {
-        self.worst(at, |change| match change {
-            Change::Loss(chance) => Some(*chance),
-            _ => None,
-        })
+        highest(&self.loss, at)
     }
 
     pub(super) fn duplicate(&self, at: Address) -> Chance {
-        self.worst(at, |change| match change {
-            Change::Duplicate(chance) => Some(*chance),
-            _ => None,
-        })
+        highest(&self.duplicate, at)
     }
 
     pub(super) fn corrupt(&self, at: Address) -> Chance {
-        self.worst(at, |change| match change {
-            Change::Corrupt(chance) => Some(*chance),
-            _ => None,
-        })
+        highest(&self.corrupt, at)
     }
 
-    /// The latest latency counts.
     pub(super) fn latency(&self, at: Address) -> Option<&Sampler> {
-        self.about(at).rev().find_map(|change| match change {
-            Change::Latency(sampler) => Some(&**sampler),
-            _ => None,
-        })
+        latest(&self.latency, at).map(|(_, sampler)| &**sampler)
     }
 
-    /// The latest bursts count; with the fault they come from.
+    /// The burst loss that applies to a message, and the fault that causes it.
     pub(super) fn burst(&self, at: Address) -> Option<(usize, Burst)> {
-        let mut windows = self.windows.iter().rev().filter(|window| window.scope.holds(at));
-        windows.find_map(|window| match window.change {
-            Change::Burst(burst) => Some((window.fault, burst)),
-            _ => None,
-        })
+        latest(&self.burst, at).map(|(window, burst)| (window.fault, *burst))
     }
 
-    /// Whether a message has to wait where it is.
+    /// Whether a message is held at its sender.
     pub(super) fn clogs(&self, at: Address) -> bool {
-        self.about(at).any(|change| matches!(change, Change::Clog))
+        latest(&self.clogs, at).is_some()
     }
 
-    /// Whether every message between two nodes has to wait.
+    /// Whether every message between two nodes is held.
     pub(super) fn clogs_all(&self, from: NodeId, to: NodeId) -> bool {
-        let clogs = |window: &Window| {
-            matches!(window.change, Change::Clog)
-                && window.scope.kinds.is_none()
-                && window.scope.holds_link(from, to)
-        };
-        self.windows.iter().any(clogs)
+        self.clogs
+            .iter()
+            .any(|(Window { scope, .. }, ())| scope.kinds.is_none() && scope.holds_link(from, to))
     }
 
-    /// The bandwidth that the latest window gives to the links it is about.
-    pub(super) fn bandwidth(&self, is_about: impl Fn(&Scope) -> bool) -> Option<u64> {
-        let mut windows = self.windows.iter().rev().filter(|window| is_about(&window.scope));
-        windows.find_map(|window| match window.change {
-            Change::Bandwidth(rate) => Some(rate),
-            _ => None,
-        })
+    /// The bandwidth set by the latest fault whose scope matches.
+    pub(super) fn bandwidth(&self, matches: impl Fn(&Scope) -> bool) -> Option<u64> {
+        self.bandwidth.iter().rfind(|(window, _)| matches(&window.scope)).map(|(_, rate)| *rate)
     }
+}
+
+/// The highest probability among the faults that apply to a message.
+#[inline(always)]
+fn highest(windows: &Windows<Chance>, at: Address) -> Chance {
+    let mut highest = Chance::NEVER;
+    for (window, chance) in windows {
+        if *chance > highest && window.scope.holds(at) {
+            highest = *chance;
+        }
+    }
+    highest
+}
+
+/// The latest fault that applies to a message.
+#[inline(always)]
+fn latest<T>(windows: &Windows<T>, at: Address) -> Option<&(Window, T)> {
+    windows.iter().rfind(|(window, _)| window.scope.holds(at))
 }
