@@ -18,8 +18,8 @@ use crate::{exec, violations};
 
 /// Sweeps and property tests repeat one seed in this many.
 pub const REPEAT: u64 = 20;
-/// Number of trace rows compared for a repeated seed.
-pub(crate) const REPEAT_ROWS: usize = 100_000;
+/// Number of trace rows searched for the first difference between two runs.
+const REPEAT_ROWS: usize = 100_000;
 /// The stack of a second run in bytes: no less than a program's own, where the first may have run.
 const STACK: usize = 16 << 20;
 /// Rows of each side that are shown.
@@ -46,6 +46,25 @@ pub(crate) fn again(
     watch: &Watch,
 ) -> Result<Record, Failure> {
     on_new_thread(|| exec::run(entry, plan, seed, watch))
+}
+
+/// Runs a seed twice and adds a violation if the runs differ, even in message contents or node state.
+pub(crate) fn run_twice<E: Send>(
+    watch: &Watch,
+    run: impl Fn(&Watch) -> Result<Record, E> + Sync,
+) -> Result<Record, E> {
+    let pair = |trace_rows| {
+        let watch = Watch { trace_rows, ..*watch };
+        let first = run(&watch)?;
+        let divergence = Divergence::between(&first, &on_new_thread(|| run(&watch))?);
+        Ok::<_, E>((first, divergence))
+    };
+    let (mut record, divergence) = pair(Watch::CHECKSUM_ROWS)?;
+    if let Some(divergence) = divergence {
+        // Traces locate the difference, if it occurs again.
+        add(&mut record, &pair(REPEAT_ROWS)?.1.unwrap_or(divergence), "");
+    }
+    Ok(record)
 }
 
 /// Runs the plan of a record twice more, in lockstep on a thread of its own, and adds a violation

@@ -8,7 +8,7 @@ use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::{Plan, Watch};
 use rehearsal_sim::record::{Head, Judgement, Record, ViolationKind};
 
-use crate::determinism::{self, REPEAT, REPEAT_ROWS};
+use crate::determinism::{self, REPEAT};
 use crate::evidence::{Totals, is_unexercised};
 use crate::text::path_argument;
 use crate::violations::violations;
@@ -196,13 +196,10 @@ fn check_seeds(
             format!("the scenario generated for seed {seed} is invalid:\n{report}")
         })?;
         let run = |watch: &Watch| (loaded.entry.run)(&plan, seed, watch);
-        let repeats = count % REPEAT == 0;
-        let trace_rows = if repeats { REPEAT_ROWS } else { 0 };
-        let watch = Watch { trace_rows, ..Watch::QUIET };
-        let mut record = run(&watch);
-        if repeats {
-            determinism::compare(&mut record, &determinism::on_new_thread(|| run(&watch)));
-        }
+        let record = match count % REPEAT {
+            0 => determinism::run_twice::<String>(&Watch::QUIET, |watch| Ok(run(watch)))?,
+            _ => run(&Watch::QUIET),
+        };
         evidence.add(&Totals::of(&record.head));
         let is_excused = loaded.swarm.is_some() && is_unexercised(&record.head);
         if record.head.verdict != Judgement::Pass && !is_excused {

@@ -266,8 +266,10 @@ pub(crate) struct Sketch {
 impl Sketch {
     fn field(&mut self, name: &'static str, value: std::fmt::Arguments<'_>) {
         let start = self.text.len();
-        write!(self.text, "{value}").expect(TAKES_TEXT);
-        if let Some((end, _)) = self.text[start..].char_indices().nth(LONGEST) {
+        self.text.write_fmt(value).expect(TAKES_TEXT);
+        if self.text.len() - start > LONGEST
+            && let Some((end, _)) = self.text[start..].char_indices().nth(LONGEST)
+        {
             self.text.truncate(start + end);
             self.text.push('…');
         }
@@ -277,6 +279,11 @@ impl Sketch {
     fn shape(&mut self, name: &'static str, write: impl FnOnce(&mut String)) {
         write(&mut self.text);
         self.ends.push((name, self.text.len()));
+    }
+
+    /// The values of all fields.
+    pub(crate) fn text(&self) -> &str {
+        &self.text
     }
 
     pub(crate) fn clear(&mut self) {

@@ -9,7 +9,7 @@ use super::Sweep;
 use super::journal::{self, Place};
 use super::row::Row;
 use super::tally::Tally;
-use crate::determinism::{self, REPEAT, REPEAT_ROWS};
+use crate::determinism::{self, REPEAT};
 use crate::error::Failure;
 use crate::exec;
 use crate::progress::Task;
@@ -73,13 +73,9 @@ impl Sweep<'_> {
         let entry = &self.loaded.entry;
         let plan = exec::plan(self.loaded, seed)?;
         let repeated = repeats(seed, self.config.seeds.start);
-        // Tracing does not change a run, and lets the check compare message contents.
-        let trace_rows = if repeated { REPEAT_ROWS } else { 0 };
-        let watch = Watch { trace_rows, ..self.config.options.watch() };
-        let mut record = exec::run(entry, &plan, seed, &watch)?;
-        if repeated {
-            determinism::compare(&mut record, &determinism::again(entry, &plan, seed, &watch)?);
-        }
+        let (watch, run) =
+            (self.config.options.watch(), |watch: &Watch| exec::run(entry, &plan, seed, watch));
+        let record = if repeated { determinism::run_twice(&watch, run) } else { run(&watch) }?;
         let active = record.active_throughput(&plan);
         let mut row = Row::of(record.head, &record.latencies, &record.series, repeated);
         row.metrics.extend(active.map(|rate| (Record::ACTIVE_THROUGHPUT.to_owned(), rate)));

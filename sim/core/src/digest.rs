@@ -48,10 +48,12 @@ impl Digest {
     /// Takes bytes in: how many there are, then eight at a time.
     pub fn bytes(&mut self, bytes: &[u8]) {
         self.word(bytes.len() as u64);
-        for chunk in bytes.chunks(8) {
-            let mut eight = [0; 8];
-            eight[..chunk.len()].copy_from_slice(chunk);
-            self.word(u64::from_le_bytes(eight));
+        let (words, rest) = bytes.as_chunks();
+        for word in words {
+            self.word(u64::from_le_bytes(*word));
+        }
+        if !rest.is_empty() {
+            self.word(rest.iter().rfold(0, |word, byte| word << 8 | u64::from(*byte)));
         }
     }
 }

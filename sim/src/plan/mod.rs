@@ -156,6 +156,9 @@ pub struct Watch {
 }
 
 impl Watch {
+    /// A reserved value of `trace_rows`: the trace is a single row with a checksum of its contents.
+    #[doc(hidden)]
+    pub const CHECKSUM_ROWS: usize = usize::MAX - 2;
     /// No trace, the default budget: for sweeps.
     pub const QUIET: Watch = Watch {
         trace_rows: 0,

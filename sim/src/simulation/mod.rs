@@ -10,6 +10,7 @@ mod by_node;
 mod calls;
 mod causes;
 mod checks;
+mod checksum;
 mod clock;
 mod courses;
 mod disk;

@@ -347,7 +347,11 @@ pub(super) fn finish<'a>(mut engine: Box<dyn Engine<'a> + 'a>, seed: u64, watch:
         latencies: Histogram::of_sorted(&latencies),
         standings: world.standings,
         told,
-        trace: world.tracer.map(super::trace::Tracer::finish).unwrap_or_default(),
+        trace: world
+            .tracer
+            .or(world.checksum.map(|checksum| checksum.finish(world.now)))
+            .map(super::trace::Tracer::finish)
+            .unwrap_or_default(),
     }
 }
 

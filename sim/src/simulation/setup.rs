@@ -21,7 +21,7 @@ impl<'a, P: Protocol> Simulation<'a, P> {
         let mut simulation = Simulation {
             plan,
             roles: Vec::with_capacity(count),
-            traced: world.tracer.is_some().then(|| Box::new(Traced::new(count))),
+            traced: world.is_observed.then(|| Box::new(Traced::new(count))),
             world,
             versions: Versions::new(plan),
             nodes: Vec::with_capacity(count),

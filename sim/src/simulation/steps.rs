@@ -246,7 +246,7 @@ impl<P: Protocol> Simulation<'_, P> {
         world.messages.sent += 1;
         world.digest_address(Tag::Send, at, u64::from(body.size()));
         body.digest(&mut world.digest);
-        world.trace_message(RowKind::Send, at, || format!("{body:?}"));
+        world.trace_send(at, &body);
         if self.world.faults.triggers.on_messages {
             self.engine().message_sent(at);
         }

@@ -81,7 +81,9 @@ impl<P: Protocol> Simulation<'_, P> {
         state.view(&mut traced.view);
         self.inside = None;
         let (now, before) = (traced.view.sketched(), &mut traced.shown[id.index()]);
-        if now != before {
+        if let Some(checksum) = &mut self.world.checksum {
+            checksum.add(now.text());
+        } else if now != before {
             let changes = now.changes(before);
             std::mem::swap(now, before);
             self.world.trace(RowKind::View, Some(id), || FieldChange::pack(&changes));

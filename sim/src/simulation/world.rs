@@ -2,12 +2,13 @@
 //! the books, and what is reported.
 
 use std::borrow::Cow;
-use std::fmt::Write as _;
+use std::fmt::{Debug, Write as _};
 use std::sync::Arc;
 
 use super::Digest;
 use super::by_node::ByNode;
 use super::causes::Causes;
+use super::checksum::Checksum;
 use super::courses::{Courses, Latencies};
 use super::ledger::Ledger;
 use super::network::{Address, Network};
@@ -18,7 +19,7 @@ use super::tally::Tally;
 use super::trace::Tracer;
 use super::workload::Workload;
 use super::{Compiled, Faults};
-use crate::plan::Plan;
+use crate::plan::{Plan, Watch};
 use crate::protocol::{NodeId, Probe, Standing};
 use crate::random::{Keyed, Seed};
 use crate::record::{
@@ -106,6 +107,9 @@ pub(crate) struct World {
     pub(crate) progress: Option<fn(SimTime)>,
     pub(crate) tell_at: u64,
     pub(crate) tracer: Option<Tracer>,
+    pub(crate) checksum: Option<Checksum>,
+    /// Whether there is a tracer or a checksum.
+    pub(crate) is_observed: bool,
     pub(crate) seed: Seed,
     pub(crate) laws: Arc<Compiled>,
     pub(crate) words: Words,
@@ -119,6 +123,7 @@ impl World {
         words: Words,
         trace_rows: usize,
     ) -> World {
+        let is_hashed = trace_rows == Watch::CHECKSUM_ROWS;
         World {
             now: SimTime::ZERO,
             end: SimTime::ZERO + plan.duration,
@@ -146,7 +151,9 @@ impl World {
             stopped: false,
             progress: None,
             tell_at: u64::MAX,
-            tracer: (trace_rows > 0).then(|| Tracer::new(trace_rows)),
+            tracer: (trace_rows > 0 && !is_hashed).then(|| Tracer::new(trace_rows)),
+            checksum: is_hashed.then(Checksum::default),
+            is_observed: trace_rows > 0,
             seed,
             laws,
             words,
@@ -225,7 +232,7 @@ impl World {
         node: Option<NodeId>,
         text: impl FnOnce() -> String,
     ) {
-        if self.tracer.is_some() {
+        if self.is_observed {
             self.keep(kind, node, &told(text));
         }
     }
@@ -243,9 +250,29 @@ impl World {
         }
     }
 
+    /// Adds the row of a sent message. A checksum needs no later row of it: the digest covers those.
+    #[inline(always)]
+    pub(crate) fn trace_send(&mut self, at: Address, body: &dyn Debug) {
+        if self.is_observed {
+            self.keep_send(at, body);
+        }
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn keep_send(&mut self, at: Address, body: &dyn Debug) {
+        match &mut self.checksum {
+            Some(checksum) => checksum.add_debug(body),
+            None => self.keep_message(RowKind::Send, at, &format!("{body:?}")),
+        }
+    }
+
     #[cold]
     #[inline(never)]
     fn keep(&mut self, kind: RowKind, node: Option<NodeId>, text: &str) {
+        if let Some(checksum) = &mut self.checksum {
+            return checksum.add(text);
+        }
         let text = with_names(text, |node| self.laws.names.get(node).map(String::as_str));
         let tracer = self.tracer.as_mut().expect("only what is traced is kept");
         tracer.add(self.now.0, kind, node, &text);

@@ -406,13 +406,15 @@ impl<M: Machine> Server<M> {
             return; // it knows nothing else
         }
         view.field("current_term", self.current_term);
-        let name =
-            |node: Option<NodeId>| node.map_or("nobody".to_owned(), |n| Voter(n).to_string());
-        view.field("voted_for", name(self.voted_for));
+        let name = |view: &mut View, field, node| match node {
+            Some(node) => view.field(field, Voter(node)),
+            None => view.field(field, "nobody"),
+        };
+        name(view, "voted_for", self.voted_for);
         view.field("commit_index", self.commit_index);
         view.field("last_applied", self.last_applied);
         match &self.rank {
-            Rank::Follower { leader } => view.field("leader", name(*leader)),
+            Rank::Follower { leader } => name(view, "leader", *leader),
             Rank::PreCandidate { votes } => view.field("pre_votes", votes.len()),
             Rank::Candidate { votes } => {
                 view.field("votes", votes.iter().collect::<BTreeSet<_>>().len());

@@ -109,8 +109,8 @@ impl Leader {
     }
 
     pub(super) fn view(&self, view: &mut View) {
-        view.field("next_index", format!("{:?}", self.next_index));
-        view.field("match_index", format!("{:?}", self.match_index));
+        view.field("next_index", format_args!("{:?}", self.next_index));
+        view.field("match_index", format_args!("{:?}", self.match_index));
         view.field("pending", self.pending.len());
     }
 }
