@@ -26,6 +26,7 @@ pub mod library;
 mod load;
 mod matrix;
 mod overrides;
+mod properties;
 mod read;
 mod recorded;
 mod reference;

@@ -14,6 +14,7 @@ use crate::files::{self, Found, Origin};
 use crate::language::TheoryTable;
 use crate::matrix::{self, Axis, Matrix, Point};
 use crate::overrides;
+use crate::properties::Expander;
 use crate::read::Desk;
 use crate::recorded;
 use crate::report::{Finding, Report, Severity};
@@ -155,6 +156,8 @@ fn in_memory(text: &[u8], request: &Request<'_>) -> Found {
 /// A scenario whose texts are merged, with its matrix beside it.
 struct Draft {
     sources: Sources,
+    /// The scenario, then the files that it extends.
+    texts: Vec<(usize, Origin)>,
     tree: Tree,
     /// Findings about the command line and the arrivals file.
     findings: Vec<Finding>,
@@ -221,6 +224,7 @@ impl Draft {
         let fingerprint = fingerprint(&scenario, &sources, request);
         Ok(Draft {
             sources,
+            texts,
             tree,
             findings,
             matrix,
@@ -278,13 +282,20 @@ impl Draft {
     }
 
     /// One point of the matrix, or the scenario where it has none; nothing when it is wrong.
-    fn point(&self, number: Option<u32>, catalog: &[Entry]) -> (Option<Loaded>, Vec<Finding>) {
+    fn point(&mut self, number: Option<u32>, catalog: &[Entry]) -> (Option<Loaded>, Vec<Finding>) {
         let mut tree = self.tree.clone();
         let mut findings = Vec::new();
         let point = self.matrix.as_ref().zip(number).map(|(matrix, number)| {
             matrix.set(&mut tree, number, &mut findings);
             matrix.point(number)
         });
+        let mut fingerprint = self.fingerprint;
+        let (texts, sources) = (&self.texts, &mut self.sources);
+        Expander { texts, sources, fingerprint: &mut fingerprint, findings: &mut findings }.expand(
+            &mut tree,
+            &Path::default(),
+            catalog,
+        );
         let mut desk = Desk::new(&tree);
         let is_generated = crate::generated::is_generated(&self.sources);
         let resolved = resolve::plan(&mut desk, catalog, &self.scenario, is_generated);
@@ -306,7 +317,6 @@ impl Draft {
             if let Some(point) = &point {
                 plan.title = format!("{} ({})", plan.title, point.shown());
             }
-            let mut fingerprint = self.fingerprint;
             let mut whole = tree.to_json();
             for key in ["matrix", "extends", "theory"] {
                 whole.as_object_mut().expect("a scenario is a table").remove(key);

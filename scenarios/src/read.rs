@@ -106,8 +106,9 @@ impl<'a> Desk<'a> {
     ) {
         let mut removed: Vec<Path> = Vec::new();
         while removed.len() <= MOST_MISTAKES
-            && let Some(complaint) = first_error(&value)
+            && let Some(mut complaint) = first_error(&value)
         {
+            complaint.path = self.tree.nearest(base).with_dotted_keys(&complaint.path);
             let missing = diagnose::missing_field(&complaint.message);
             let is_echo = match missing {
                 Some(field) => removed.contains(&complaint.path.key(field)),

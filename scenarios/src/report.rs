@@ -67,6 +67,11 @@ impl Finding {
         Finding::new(Severity::Warning, Some(site), message.into())
     }
 
+    /// A warning that quotes no source text.
+    pub(crate) fn warning_nowhere(message: String) -> Finding {
+        Finding::new(Severity::Warning, None, message)
+    }
+
     pub(crate) fn note(site: Site, message: impl Into<String>) -> Finding {
         Finding::new(Severity::Note, Some(site), message.into())
     }

@@ -21,6 +21,13 @@ use crate::{diagnose, toml_text};
 /// The schema (draft 2020-12) of every scenario that these protocols can be given.
 pub fn schema(catalog: &[Entry]) -> Value {
     let mut root = complete_schema(catalog);
+    for tables in ["$defs", "properties"] {
+        root[tables]
+            .as_object_mut()
+            .into_iter()
+            .flat_map(Map::values_mut)
+            .for_each(crate::properties::widen_schema);
+    }
     // A base file or a matrix axis can supply a required key.
     let required = root.as_object_mut().and_then(|root| root.remove("required"));
     let supplied = required.iter().filter_map(Value::as_array).flatten().map(|key| {

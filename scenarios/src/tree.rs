@@ -219,13 +219,33 @@ impl Tree {
 
     /// The value at the end of the path, if all of the path is there.
     pub(crate) fn at(&self, path: &Path) -> Option<&Tree> {
+        self.exactly_at(path).or_else(|| self.exactly_at(&self.with_dotted_keys(path)))
+    }
+
+    fn exactly_at(&self, path: &Path) -> Option<&Tree> {
         path.0.iter().try_fold(self, |tree, step| tree.step(step))
+    }
+
+    /// Joins the steps at the end of a parsed path that form one key with dots in it.
+    pub(crate) fn with_dotted_keys(&self, path: &Path) -> Path {
+        let mut tree = self;
+        for (depth, step) in path.0.iter().enumerate() {
+            let has_dots =
+                tree.table().is_some_and(|table| table.keys().any(|key| key.contains('.')));
+            let key = has_dots.then(|| Path(path.0[depth..].to_vec()).to_string());
+            if let Some(key) = key.filter(|key| tree.get(key).is_some()) {
+                return Path(path.0[..depth].to_vec()).key(&key);
+            }
+            let Some(next) = tree.step(step) else { break };
+            tree = next;
+        }
+        path.clone()
     }
 
     /// The last value on the way that is there: what to underline for something missing.
     pub(crate) fn nearest(&self, path: &Path) -> &Tree {
         let mut tree = self;
-        for step in &path.0 {
+        for step in &self.with_dotted_keys(path).0 {
             match tree.step(step) {
                 Some(next) => tree = next,
                 None => break,

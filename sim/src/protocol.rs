@@ -191,6 +191,7 @@ impl RoleInfo {
 /// | `range(max = 1000)` | rejects a larger number |
 /// | `extend("x-shortest" = "1us")` | rejects a shorter duration other than zero |
 /// | `extend("x-node" = true)` | rejects a string that names no node |
+/// | `extend("x-properties" = "log.dirs ssl.*")` | on a struct: loads `.properties` files, and ignores the listed settings with a warning |
 /// | `extend("x-per-node" = true)` | warns if a count or a list exceeds the nodes of the first role |
 pub trait Config:
     Serialize + DeserializeOwned + JsonSchema + Default + Clone + Debug + Send + Sync + 'static

@@ -1,0 +1,223 @@
+//! Tables whose keys are a product's own dotted setting names, such as `min.insync.replicas`.
+//!
+//! A protocol marks such a table with the schema keyword [`KEYWORD`]. The table may name
+//! `.properties` files. Those often hold passwords, so only the values of modelled settings are kept.
+
+mod file;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::simulation::Digest;
+use serde_json::{Value, json};
+
+use self::file::Property;
+use crate::files::{self, Origin};
+use crate::report::Finding;
+use crate::schema::alternatives;
+use crate::source::{Site, Sources};
+use crate::text::{self, MAX_SOURCE_BYTES};
+use crate::tree::{Data, Path, Tree};
+use crate::{diagnose, suggest};
+
+/// Lists the product's settings that are not modelled. A trailing `*` matches any suffix.
+const KEYWORD: &str = "x-properties";
+/// The key that names the files.
+const FILES: &str = "properties";
+
+type Table = BTreeMap<String, Tree>;
+
+/// Rewrites marked tables into the flat form that serde reads.
+pub(crate) struct Expander<'a> {
+    /// The scenario, then the files that it extends.
+    pub(crate) texts: &'a [(usize, Origin)],
+    pub(crate) sources: &'a mut Sources,
+    pub(crate) fingerprint: &'a mut Digest,
+    pub(crate) findings: &'a mut Vec<Finding>,
+}
+
+impl Expander<'_> {
+    /// Expands the protocol tables of a scenario, or of one node's overrides.
+    pub(crate) fn expand(&mut self, tree: &mut Tree, path: &Path, catalog: &[Entry]) {
+        for (key, value) in tree.table_mut().into_iter().flatten() {
+            if let Some(entry) = catalog.iter().find(|entry| entry.name == key) {
+                let root = (entry.config_schema)();
+                self.visit(value, &root, &root, &path.key(key));
+            } else if key == "node" {
+                for (name, node) in value.table_mut().into_iter().flatten() {
+                    self.expand(node, &path.key(key).key(name), catalog);
+                }
+            }
+        }
+    }
+
+    fn visit(&mut self, tree: &mut Tree, root: &Value, schema: &Value, path: &Path) {
+        for schema in alternatives(root, schema) {
+            match &mut tree.data {
+                Data::Table(table) if schema[KEYWORD].is_string() => {
+                    self.settings(table, schema, path)
+                }
+                Data::Table(table) => {
+                    for (key, value) in table {
+                        let inner = schema["properties"]
+                            .get(key)
+                            .unwrap_or(&schema["additionalProperties"]);
+                        self.visit(value, root, inner, &path.key(key));
+                    }
+                }
+                Data::List(items) => {
+                    for (index, item) in items.iter_mut().enumerate() {
+                        self.visit(item, root, &schema["items"], &path.item(index));
+                    }
+                }
+                Data::Scalar(_) => {}
+            }
+        }
+    }
+
+    fn settings(&mut self, table: &mut Table, schema: &Value, path: &Path) {
+        let files = table.remove(FILES);
+        let (mut written, mut ignored) = (Table::new(), BTreeSet::new());
+        for (key, value) in std::mem::take(table) {
+            self.flatten(key, value, schema, &mut written);
+        }
+        for file in
+            files.iter().flat_map(|files| files.list().unwrap_or(std::slice::from_ref(files)))
+        {
+            if let Err(finding) = self.load(file, schema, table, &mut ignored) {
+                self.findings.push(finding);
+            }
+        }
+        for (name, value) in written {
+            if is_unmodelled(&name, schema) {
+                ignored.insert(name);
+            } else {
+                table.insert(name, value);
+            }
+        }
+        if !ignored.is_empty() {
+            let names = Vec::from_iter(ignored).join(", ");
+            self.findings.push(Finding::warning_nowhere(format!(
+                "these `{path}` settings are not modelled and have no effect: {names}"
+            )));
+        }
+    }
+
+    /// TOML, `--set` and matrix axes read `a.b = 1` as nested tables. Joins their keys again.
+    fn flatten(&self, name: String, mut value: Tree, schema: &Value, flat: &mut Table) {
+        if let Data::Table(table) = &mut value.data {
+            let is_known = |prefix: &str| modelled(schema).any(|known| known.starts_with(prefix));
+            let is_value =
+                schema["properties"].get(&name).is_some() && !is_known(&format!("{name}."));
+            if !is_value && !table.is_empty() {
+                for (key, inner) in std::mem::take(table) {
+                    self.flatten(format!("{name}.{key}"), inner, schema, flat);
+                }
+                return;
+            }
+        }
+        // The command line overrides the scenario, which overrides its base. Nested keys sort first,
+        // so a matrix axis overrides a quoted key of the same file.
+        let rank =
+            |tree: &Tree| self.texts.iter().position(|(source, _)| *source == tree.site.source);
+        if flat.get(&name).is_none_or(|present| rank(&value) < rank(present)) {
+            flat.insert(name, value);
+        }
+    }
+
+    /// Adds a file's modelled settings to `table`, and the names of the others to `ignored`.
+    fn load(
+        &mut self,
+        file: &Tree,
+        schema: &Value,
+        table: &mut Table,
+        ignored: &mut BTreeSet<String>,
+    ) -> Result<(), Finding> {
+        let site = &file.site;
+        let name = file.as_str().ok_or_else(|| {
+            Finding::error(site.clone(), "`properties` must be a file name or a list of file names")
+        })?;
+        let (_, origin) =
+            self.texts.iter().find(|(source, _)| *source == site.source).unwrap_or(&self.texts[0]);
+        let found = files::open_base(origin, name, site, MAX_SOURCE_BYTES)?;
+        let unreadable = |cause: String| diagnose::unreadable(Some(site.clone()), name, &cause);
+        let text =
+            text::decode_lossy(&found.bytes).map_err(|error| unreadable(error.to_string()))?;
+        let properties = file::parse(&text).map_err(unreadable)?;
+        if properties.is_empty() {
+            self.findings.push(Finding::warning(site.clone(), format!("`{name}` has no settings")));
+        }
+        let (text, starts) = redacted(&properties, schema);
+        self.fingerprint.text(&text);
+        // Matrix points share one source, so that their findings are reported once.
+        let known = self
+            .sources
+            .0
+            .iter()
+            .position(|source| source.name == found.shown && source.text == text);
+        let source = known.unwrap_or_else(|| self.sources.add(found.shown, text));
+        for (Property { name, value, .. }, start) in properties.into_iter().zip(starts) {
+            let key = Site::new(source, start..start + name.len());
+            if let Some(field) = schema["properties"].get(&name) {
+                let site = Site::new(source, key.end + 1..key.end + 1 + value.len());
+                table.insert(name, Tree { data: Data::Scalar(typed(value, field)), site, key });
+            } else if !is_unmodelled(&name, schema)
+                && let Some(meant) = suggest::nearest(&name, modelled(schema))
+            {
+                self.findings.push(
+                    Finding::error(key, format!("unknown setting `{name}`"))
+                        .help(format!("did you mean `{meant}`?")),
+                );
+            } else {
+                ignored.insert(name);
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The text that diagnostics quote, with the file's line numbers, and the offset of each setting in it.
+fn redacted(properties: &[Property], schema: &Value) -> (String, Vec<usize>) {
+    let (mut text, mut starts, mut lines) = (String::new(), Vec::new(), 0);
+    for Property { line, name, value } in properties {
+        text += &"\n".repeat(line - lines);
+        lines = *line;
+        starts.push(text.len());
+        let shown = if schema["properties"].get(name).is_some() { value } else { "..." };
+        text += &format!("{name}={}", shown.replace('\n', " "));
+    }
+    (text, starts)
+}
+
+fn modelled(schema: &Value) -> impl Iterator<Item = &str> {
+    schema["properties"].as_object().into_iter().flatten().map(|(name, _)| name.as_str())
+}
+
+fn is_unmodelled(name: &str, schema: &Value) -> bool {
+    let matches = |pattern: &str| {
+        pattern.strip_suffix('*').map_or(pattern == name, |prefix| name.starts_with(prefix))
+    };
+    schema["properties"].get(name).is_none()
+        && schema[KEYWORD].as_str().is_some_and(|names| names.split_whitespace().any(matches))
+}
+
+/// A property's text as a number or a boolean, if it is one and the setting is not a string.
+fn typed(text: String, field: &Value) -> Value {
+    let is_string = field["type"] == "string" || field["type"] == json!(["string", "null"]);
+    match text.parse::<i64>().map(Value::from).or_else(|_| text.to_lowercase().parse()) {
+        Ok(value @ (Value::Number(_) | Value::Bool(_))) if !is_string => value,
+        _ => text.into(),
+    }
+}
+
+/// Lets a marked table's JSON Schema accept files, nested keys and settings that are not modelled.
+pub(crate) fn widen_schema(schema: &mut Value) {
+    if schema.as_object_mut().and_then(|schema| schema.remove(KEYWORD)).is_some() {
+        schema["additionalProperties"] = json!(true);
+        schema["properties"][FILES] = json!({
+            "description": "Java `.properties` files, relative to the scenario. Later files and this table's keys take precedence.",
+            "type": ["string", "array"],
+            "items": { "type": "string" }
+        });
+    }
+}
