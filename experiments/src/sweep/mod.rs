@@ -2,6 +2,7 @@
 //! interruptions: finished seeds are journaled, and aggregated in seed order.
 
 mod against;
+mod build;
 mod campaign;
 mod column;
 mod journal;
@@ -12,10 +13,9 @@ mod summary;
 mod tally;
 
 use std::collections::BTreeMap;
-use std::io::Read as _;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, LazyLock, Mutex};
+use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
 use rehearsal_scenarios::Loaded;
@@ -195,8 +195,6 @@ impl<'a> Sweep<'a> {
 
 /// Identifies everything except the seeds that determines the results.
 fn owner(loaded: &Loaded, check_budget: u64) -> Owner {
-    static BUILD: LazyLock<String> =
-        LazyLock::new(|| build().unwrap_or_else(|_| "unknown".to_owned()));
     let version = env!("CARGO_PKG_VERSION");
     let mut digest = Digest::default();
     for text in [version, loaded.entry.name, &loaded.fingerprint] {
@@ -207,21 +205,6 @@ fn owner(loaded: &Loaded, check_budget: u64) -> Owner {
         key: digest.to_string(),
         scenario: loaded.plan.scenario.clone(),
         version: version.to_owned(),
-        build: BUILD.clone(),
-    }
-}
-
-/// Hashes the executable: a protocol under development changes without a new version.
-fn build() -> std::io::Result<String> {
-    let mut file = std::fs::File::open(std::env::current_exe()?)?;
-    let (mut digest, mut bytes) = (Digest::default(), Vec::new());
-    loop {
-        bytes.clear();
-        // Whole pieces, however many bytes the system reads at a time.
-        let length = file.by_ref().take(1 << 16).read_to_end(&mut bytes)?;
-        if length == 0 {
-            return Ok(digest.to_string());
-        }
-        digest.bytes(&bytes);
+        build: build::id().to_owned(),
     }
 }
