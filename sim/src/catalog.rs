@@ -2,11 +2,13 @@
 
 use std::sync::Arc;
 
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use crate::authoring::Checks;
 use crate::bug::{BugInfo, PlantedBug};
 use crate::divergence::Divergence;
+use crate::extension;
 use crate::plan::{ErasedConfig, Plan, Watch};
 pub use crate::protocol::RoleInfo;
 use crate::protocol::{Config, Kinds, Probe, Protocol, Remark, Role};
@@ -204,12 +206,20 @@ fn bugs<P: Protocol>() -> Vec<BugInfo> {
 
 #[inline(never)]
 fn config_schema<C: Config>() -> Value {
-    schemars::schema_for!(C).to_value()
+    match C::extension() {
+        Some(extension) => (extension.schema)(),
+        None => schemars::schema_for!(C).to_value(),
+    }
 }
 
 #[inline(never)]
 fn review<C: Config>(config: &ErasedConfig, round_trip: Span) -> Vec<Remark> {
-    open::<C>(config).review(round_trip)
+    let (base, extension) = extension::split::<C>(config);
+    let mut remarks = base.review(round_trip);
+    if let Some(extension) = extension {
+        remarks.append(&mut extension.diagnostics(base));
+    }
+    remarks
 }
 
 #[inline(never)]
@@ -229,23 +239,32 @@ fn config_default<C: Config>() -> Value {
 
 #[inline(never)]
 fn vary<C: Config>(config: &ErasedConfig, rng: &mut Stream, round_trip: Span, count: u32) -> Value {
-    let drawn = open::<C>(config).clone().vary(rng, round_trip).vary_cluster(rng, count);
-    serde_json::to_value(drawn).expect("a configuration is plain data")
+    let (base, extension) = extension::split::<C>(config);
+    let varied = base.clone().vary(rng, round_trip).vary_cluster(rng, count);
+    match extension {
+        Some(extension) => extension.varied_table(varied),
+        None => serde_json::to_value(varied).expect("a configuration is plain data"),
+    }
 }
 
 #[inline(never)]
 fn configure<C: Config>(table: &Value) -> Result<ErasedConfig, ConfigError> {
-    match serde_path_to_error::deserialize::<_, C>(table) {
-        Ok(config) => Ok(ErasedConfig(Arc::new(config))),
-        Err(error) => {
-            let path = error.path().to_string();
-            let path = if path == "." { String::new() } else { path };
-            Err(ConfigError { path, message: error.inner().to_string() })
-        }
+    match C::extension() {
+        Some(extension) => (extension.configure)(table),
+        None => Ok(ErasedConfig(Arc::new(parse::<C>(table)?))),
     }
+}
+
+/// Deserializes a protocol's table.
+pub(crate) fn parse<T: DeserializeOwned>(table: &Value) -> Result<T, ConfigError> {
+    serde_path_to_error::deserialize(table).map_err(|error| {
+        let path = error.path().to_string();
+        let path = if path == "." { String::new() } else { path };
+        ConfigError { path, message: error.inner().to_string() }
+    })
 }
 
 /// Opens a configuration that this protocol's entry made.
 pub(crate) fn open<C: Config>(config: &ErasedConfig) -> &C {
-    config.0.downcast_ref().expect("the plan's configuration was made by this protocol's entry")
+    extension::split(config).0
 }

@@ -8,6 +8,7 @@ use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
 
 use crate::bug::{BugSet, PlantedBug};
+use crate::extension::{AnyExtension, ConfigExtension};
 use crate::history::CallId;
 use crate::law::Sampler;
 use crate::protocol::{NodeId, Protocol, ReplyOf};
@@ -107,6 +108,7 @@ pub(crate) struct Recorded<P: Protocol> {
 pub struct Effects<'a, P: Protocol> {
     pub(crate) me: NodeId,
     pub(crate) config: &'a P::Config,
+    pub(crate) extension: Option<&'a AnyExtension>,
     pub(crate) roles: &'a [P::Role],
     pub(crate) now: LocalTime,
     pub(crate) wall: LocalTime,
@@ -126,6 +128,10 @@ impl<'a, P: Protocol> Effects<'a, P> {
     /// The protocol's parameters.
     pub fn config(&self) -> &'a P::Config {
         self.config
+    }
+    /// The config's extension, or `None` if the scenario sets none of its keys.
+    pub fn config_extension<E: ConfigExtension>(&self) -> Option<&'a E> {
+        (self.extension? as &dyn std::any::Any).downcast_ref()
     }
     /// Every node of a role, in order.
     pub fn all(&self, role: P::Role) -> impl Iterator<Item = NodeId> + use<'a, P> {

@@ -95,6 +95,7 @@ impl<P: Protocol> Effects<'_, P> {
         let result = code(&mut Effects {
             me: self.me,
             config: P::config(self.config),
+            extension: self.extension,
             roles: &roles,
             now: self.now,
             wall: self.wall,

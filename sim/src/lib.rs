@@ -10,6 +10,7 @@ pub mod catalog;
 pub mod divergence;
 pub mod effects;
 pub mod embed;
+pub mod extension;
 pub mod invariant;
 pub mod law;
 pub mod metrics;

@@ -16,6 +16,7 @@ use crate::assessment::Assessment;
 use crate::authoring::Checks;
 use crate::bug::PlantedBug;
 use crate::effects::Effects;
+use crate::extension::Extension;
 use crate::history::CallId;
 use crate::invariant::Invariant;
 use crate::random::Stream;
@@ -196,6 +197,11 @@ impl RoleInfo {
 pub trait Config:
     Serialize + DeserializeOwned + JsonSchema + Default + Clone + Debug + Send + Sync + 'static
 {
+    /// Declares additional keys that are kept in a separate struct: `Some(Extension::of::<More>())`.
+    fn extension() -> Option<Extension<Self>> {
+        None
+    }
+
     /// Validates the settings, returning errors for invalid values and warnings for likely
     /// mistakes. `round_trip` is the median round-trip time of the scenario's network.
     fn review(&self, _round_trip: Span) -> Vec<Remark> {

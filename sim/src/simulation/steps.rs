@@ -128,6 +128,7 @@ impl<P: Protocol> Simulation<'_, P> {
         let mut fx = Effects {
             me: id,
             config: version.config,
+            extension: version.extension,
             roles: &self.roles,
             now,
             wall,

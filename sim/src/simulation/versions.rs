@@ -3,12 +3,14 @@
 
 use crate::bug::BugSet;
 use crate::catalog;
+use crate::extension::{self, AnyExtension};
 use crate::plan::{Plan, PlannedNode};
 use crate::protocol::{NodeId, Protocol};
 
 /// What a node runs.
 pub(super) struct Version<'a, P: Protocol> {
     pub(super) config: &'a P::Config,
+    pub(super) extension: Option<&'a AnyExtension>,
     pub(super) bugs: BugSet,
 }
 
@@ -22,11 +24,13 @@ pub(super) struct Versions<'a, P: Protocol> {
 
 impl<'a, P: Protocol> Versions<'a, P> {
     pub(super) fn new(plan: &'a Plan) -> Versions<'a, P> {
-        let version = |node: Option<&'a PlannedNode>| Version {
-            config: catalog::open::<P::Config>(
-                node.and_then(|node| node.config.as_ref()).unwrap_or(&plan.config),
-            ),
-            bugs: BugSet::of(node.and_then(|node| node.bugs.as_ref()).unwrap_or(&plan.bugs)),
+        let version = |node: Option<&'a PlannedNode>| {
+            let config = node.and_then(|node| node.config.as_ref()).unwrap_or(&plan.config);
+            Version {
+                config: catalog::open::<P::Config>(config),
+                extension: extension::of::<P::Config>(config),
+                bugs: BugSet::of(node.and_then(|node| node.bugs.as_ref()).unwrap_or(&plan.bugs)),
+            }
         };
         let mut own = Vec::new();
         if plan.nodes.iter().any(has_own) {
