@@ -82,6 +82,12 @@ pub(crate) enum Told {
         name: &'static str,
         value: u64,
     },
+    /// A gauge that keeps its value until the next report.
+    Level {
+        name: &'static str,
+        value: u64,
+        is_min: bool,
+    },
     /// So many values, spread evenly between two.
     Spread {
         name: &'static str,
@@ -257,7 +263,7 @@ impl<'a, P: Protocol> Effects<'a, P> {
 
     /// Adds to the time series `name` of the component `of`, such as a pipeline stage or partition.
     /// It is used only by reports, which plot one lane per component. Names ending in `_ns` are
-    /// durations.
+    /// durations. The name is the plot's title, and may end with a unit: `Retries (requests)`.
     pub fn sum_of(&mut self, of: &Arc<str>, name: &'static str, by: u64) {
         self.record(Effect::Tell { of: of.clone(), told: Told::Sum { name, by } }, false);
     }
@@ -265,6 +271,17 @@ impl<'a, P: Protocol> Effects<'a, P> {
     /// lag.
     pub fn most_of(&mut self, of: &Arc<str>, name: &'static str, value: u64) {
         self.record(Effect::Tell { of: of.clone(), told: Told::Most { name, value } }, false);
+    }
+    /// Like [`Effects::most_of`], for a gauge that keeps its value until it is reported again.
+    pub fn max_level_of(&mut self, of: &Arc<str>, name: &'static str, value: u64) {
+        let told = Told::Level { name, value, is_min: false };
+        self.record(Effect::Tell { of: of.clone(), told }, false);
+    }
+    /// Like [`Effects::max_level_of`], but plots the minimum per time bucket, so that short dips
+    /// stay visible. The series is stored as `<name>:min`.
+    pub fn min_level_of(&mut self, of: &Arc<str>, name: &'static str, value: u64) {
+        let told = Told::Level { name, value, is_min: true };
+        self.record(Effect::Tell { of: of.clone(), told }, false);
     }
     /// Like [`Effects::sum_of`], for items with sequence numbers within `line`. Items below the
     /// highest number reported so far count as reprocessed and are plotted in another colour.

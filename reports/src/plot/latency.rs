@@ -33,6 +33,9 @@ pub(super) fn end_to_end(record: &Record) -> Vec<Figure> {
     let mut figures = Vec::new();
     for group in courses.chunk_by(|a, b| a.name == b.name) {
         let (name, subject) = match group[0].name.as_str() {
+            "latency_ns" if !record.courses.iter().any(|course| course.name == "behind_ns") => {
+                ("End-to-end latency".to_owned(), "Time from the source to visible output")
+            }
             "latency_ns" => (
                 "End-to-end latency".to_owned(),
                 "Time from the source (for a window, from its closing watermark) to visible output",

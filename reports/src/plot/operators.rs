@@ -1,4 +1,5 @@
-//! Per-operator metrics over time, such as lag and backpressure.
+//! Per-component metrics over time, such as lag and backpressure. A series' name gives its title,
+//! its unit and whether its buckets hold minima: `ISR size (replicas):min`.
 
 use rehearsal_core::sort::CompactSort;
 use rehearsal_sim::metrics::is_span;
@@ -13,7 +14,7 @@ use crate::format::{capitalize, span};
 
 /// The stored name, title and description of each standard series.
 const STANDARD: [(&str, &str, &str); 5] = [
-    ("records", "Throughput", "Records processed by each operator."),
+    ("records", "Throughput", "Records processed at each stage."),
     ("replayed_records", "Replayed records", "Records processed again after a recovery."),
     ("behind_ns", "Watermark lag", "How far each operator's watermark trails the clock."),
     ("held_up_ns", "Backpressure", "Tasks that are blocked because their output is full."),
@@ -51,14 +52,20 @@ fn all_lanes(record: &Record) -> impl Iterator<Item = &(String, Vec<u64>)> {
 }
 
 pub(super) fn figure(record: &Record, course: &Course) -> Option<Figure> {
-    let (title, bucket) = (title(&course.name), real(course.bucket_ns.max(1)));
-    let (quantity, divisor) = match (course.is_sum, is_span(&course.name)) {
-        (true, true) => (Quantity::new(&title, "tasks"), bucket),
-        (true, false) => {
+    let is_min = course.name.ends_with(":min");
+    let name = course.name.trim_end_matches(":min");
+    let with_unit = name.strip_suffix(')').and_then(|name| name.rsplit_once(" ("));
+    let (name, unit) = with_unit.map_or((name, None), |(name, unit)| (name, Some(unit)));
+    let (title, bucket) = (title(name), real(course.bucket_ns.max(1)));
+    let (quantity, divisor) = match (course.is_sum, unit) {
+        (true, Some(unit)) => (Quantity::new(&title, &format!("{unit}/s")), bucket / 1e9),
+        (false, Some(unit)) => (Quantity::new(&title, unit), 1.0),
+        (true, None) if is_span(name) => (Quantity::new(&title, "tasks"), bucket),
+        (true, None) => {
             let unit = if course.name.ends_with("records") { "records/s" } else { "1/s" };
             (Quantity::new(&title, unit), bucket / 1e9)
         }
-        (false, _) => (Quantity::metric(&course.name, &title), 1.0),
+        (false, None) => (Quantity::metric(name, &title), 1.0),
     };
     let mut lanes = Vec::new();
     for (name, buckets) in &course.lanes {
@@ -71,9 +78,15 @@ pub(super) fn figure(record: &Record, course: &Course) -> Option<Figure> {
     let caption = format!(
         "{} {} per {} interval; all lanes use the same scale.",
         standard.map_or("", |(.., description)| description),
-        if course.is_sum { "Mean" } else { "Maximum" },
+        if course.is_sum {
+            "Mean"
+        } else if is_min {
+            "Minimum"
+        } else {
+            "Maximum"
+        },
         span(course.bucket_ns)
     );
     let chart = lanes::areas(&Timeline::of(record), course.bucket_ns, &[quantity], &lanes)?;
-    Some(chart.titled(&title, &caption))
+    Some(chart.titled(&title, caption.trim_start()))
 }

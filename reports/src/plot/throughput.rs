@@ -56,7 +56,7 @@ fn records(record: &Record, course: &Course) -> Option<Figure> {
         Series::new(name, Pen::nth(index), Style::Steps, points)
     };
     let series: Vec<Series> = course.lanes.iter().enumerate().map(line).collect();
-    let mut caption = format!("Records processed by each operator, measured {}.", steps.describe());
+    let mut caption = format!("Records processed at each stage, measured {}.", steps.describe());
     let is_finished = record.head.metrics.get("jobs_finished").is_some_and(|jobs| *jobs > 0);
     if is_finished && course.lanes.iter().any(|(_, counts)| ends_with_peak(counts)) {
         caption +=

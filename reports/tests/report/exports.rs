@@ -86,6 +86,10 @@ fn only_plots_with_data_are_drawn() {
     assert_eq!(drawn(edges::named("zero-latencies")), "throughput node-status");
     assert_eq!(drawn(edges::stream(1)), "records-by-operator");
     assert_eq!(drawn(edges::stream(80)), "throughput watermark-lag backpressure");
+    let mut titled = edges::stream(80);
+    titled.courses[1].name = "ISR size (replicas):min".to_owned();
+    titled.courses[2].name = "Retries (requests)".to_owned();
+    assert_eq!(drawn(titled), "throughput isr-size retries");
     let mut without_roles = leader_crash();
     without_roles.standings.iter_mut().for_each(|one| (one.rank, one.epoch) = (String::new(), 0));
     assert_eq!(drawn(without_roles), "throughput latency latency-by-percentile");

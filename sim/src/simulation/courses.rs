@@ -26,6 +26,8 @@ pub(crate) struct Courses {
     reached: BTreeMap<(&'static str, Arc<str>, u64), u64>,
     /// Values by what they are and whose, in buckets.
     spreads: Vec<(&'static str, Arc<str>, Vec<Histogram>)>,
+    /// Each gauge's current value and buckets, by name, whether it keeps minima, and component.
+    levels: BTreeMap<(&'static str, bool, Arc<str>), (u64, Vec<u64>)>,
 }
 
 /// Approximates `count` evenly spread samples by a few values, each with its number of samples.
@@ -88,8 +90,8 @@ fn lane<'a>(lanes: &'a mut Vec<(String, Vec<u64>)>, of: &str) -> &'a mut Vec<u64
 impl Courses {
     /// Nothing yet, in buckets of this width.
     pub(crate) fn new(width: u64) -> Courses {
-        let (courses, stages) = (Vec::new(), Vec::new());
-        Courses { width, courses, stages, reached: BTreeMap::new(), spreads: Vec::new() }
+        let (courses, stages, reached, spreads, levels) = Default::default();
+        Courses { width, courses, stages, reached, spreads, levels }
     }
 
     pub(crate) fn tell(&mut self, now: SimTime, of: &Arc<str>, told: Told) {
@@ -112,6 +114,14 @@ impl Courses {
             Told::Most { name, value } => {
                 let bucket = at(lane(&mut self.course(name, false).lanes, of), number);
                 *bucket = value.max(*bucket);
+            }
+            Told::Level { name, value, is_min } => {
+                let level = self.levels.entry((name, is_min, of.clone()));
+                let (current, buckets) = level.or_insert_with(|| (value, vec![0; number]));
+                buckets.resize(number + 1, *current);
+                let bucket = &mut buckets[number];
+                *bucket = if is_min { value.min(*bucket) } else { value.max(*bucket) };
+                *current = value;
             }
             Told::Spread { name, count, least, most } => {
                 let is_its = |(known, whose, _): &&mut (&'static str, Arc<str>, _)| {
@@ -151,7 +161,13 @@ impl Courses {
     }
 
     /// All of it, at the end of a run.
-    pub(crate) fn finish(mut self) -> (Vec<Course>, Vec<StageChange>) {
+    pub(crate) fn finish(mut self, end: SimTime) -> (Vec<Course>, Vec<StageChange>) {
+        let count = usize::try_from(end.0.div_ceil(self.width)).unwrap_or(0);
+        for ((name, is_min, of), (current, mut buckets)) in std::mem::take(&mut self.levels) {
+            buckets.resize(count.max(buckets.len()), current);
+            let name = if is_min { &format!("{name}:min") } else { name };
+            self.course(name, false).lanes.push((of.to_string(), buckets));
+        }
         let names: BTreeSet<&str> = self.spreads.iter().map(|(name, ..)| *name).collect();
         for name in names {
             for (percentile, one_in) in PERCENTILES {
@@ -177,6 +193,20 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_level_holds_between_reports_and_keeps_short_extremes() {
+        let (mut courses, partition) = (Courses::new(10), Arc::<str>::from("orders-0"));
+        for (now, value) in [(11, 3), (31, 1), (32, 2)] {
+            for is_min in [false, true] {
+                courses.tell(SimTime(now), &partition, Told::Level { name: "ISR", value, is_min });
+            }
+        }
+        let (found, _) = courses.finish(SimTime(60));
+        assert_eq!((&*found[0].name, &*found[1].name), ("ISR", "ISR:min"));
+        assert_eq!(found[0].lanes[0].1, [0, 3, 3, 3, 2, 2]);
+        assert_eq!(found[1].lanes[0].1, [0, 3, 3, 1, 2, 2]);
+    }
+
+    #[test]
     fn sums_add_up_and_the_most_stays() {
         let mut courses = Courses::new(10);
         let [lines, words] = ["lines", "words"].map(Arc::<str>::from);
@@ -185,7 +215,7 @@ mod tests {
             courses.tell(SimTime(at), of, Told::Most { name: "behind_ns", value: by });
         }
         courses.tell(SimTime(20), &words, Told::Stage("over"));
-        let (found, stages) = courses.finish();
+        let (found, stages) = courses.finish(SimTime(30));
         let lanes = |lines, words| {
             vec![("lines".to_owned(), vec![lines]), ("words".to_owned(), vec![0, words])]
         };
@@ -200,7 +230,7 @@ mod tests {
         for (now, line, from, to) in told {
             courses.tell(SimTime(now), &lines, Told::Numbered { name: "records", line, from, to });
         }
-        let (found, _) = courses.finish();
+        let (found, _) = courses.finish(SimTime(30));
         assert_eq!(found[0].lanes, [("lines".to_owned(), vec![14, 8, 1])]);
         assert_eq!(found[0].again, [("lines".to_owned(), vec![0, 4, 1])]);
     }
@@ -212,7 +242,7 @@ mod tests {
             let told = Told::Spread { name: "latency_ns", count, least, most };
             courses.tell(SimTime(15), &out, told);
         }
-        let (found, _) = courses.finish();
+        let (found, _) = courses.finish(SimTime(30));
         let values = found.iter().map(|course| (course.percentile, course.lanes[0].1[1]));
         let values: Vec<_> = values.collect();
         assert_eq!(values[1..], [(Some(95), 1_600), (Some(99), 1_600)]);

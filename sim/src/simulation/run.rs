@@ -313,7 +313,7 @@ pub(super) fn finish<'a>(mut engine: Box<dyn Engine<'a> + 'a>, seed: u64, watch:
     let throughput = if seconds > 0.0 { operations.ok as f64 / seconds } else { 0.0 };
     let series = world.ledger.series(world.now);
     let by_node = world.by_node.series(world.now);
-    let (courses, stages) = world.courses.map(Courses::finish).unwrap_or_default();
+    let (courses, stages) = world.courses.map(|all| all.finish(world.now)).unwrap_or_default();
     let latencies = world.ledger.sorted_latencies();
     Record {
         head: Head {
