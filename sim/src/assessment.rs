@@ -49,6 +49,16 @@ impl Assessment {
         self.metrics.get(name).copied().unwrap_or(0)
     }
 
+    /// The scenario's duration. A run may end earlier.
+    pub fn duration(&self) -> Span {
+        self.duration
+    }
+
+    /// Sets a metric that is computed when the run ends.
+    pub fn set_metric(&mut self, name: &'static str, value: u64) {
+        self.metrics.insert(name.into(), i64::try_from(value).unwrap_or(i64::MAX));
+    }
+
     /// Adds a warning to the headline.
     pub fn warn(&mut self, text: &str) {
         self.warnings.push(Warning { text: text.to_owned(), count: None });

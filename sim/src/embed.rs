@@ -89,12 +89,47 @@ impl<P: Protocol> Effects<'_, P> {
         P: Embeds<I>,
         I::Event: Clone,
     {
-        let roles: Vec<I::Role> = self.roles.iter().map(|role| P::role(*role)).collect();
+        self.step_inner(P::config(self.config), P::role, P::reply, code)
+    }
+
+    /// Like [`Effects::embed`], for an outer protocol that has disk records of its own and receives all
+    /// replies itself. On any one node, only one of the two may use the disk.
+    pub fn nest<I: Protocol, R>(
+        &mut self,
+        config: &I::Config,
+        role: impl Fn(P::Role) -> I::Role,
+        code: impl FnOnce(&mut Effects<'_, I>) -> R,
+    ) -> (R, Heard<I>)
+    where
+        P: Protocol<Message: Wraps<I::Message>, Timer: Wraps<I::Timer>>,
+        P: Protocol<Event: From<I::Event>, Record: From<I::Record>>,
+        I::Event: Clone,
+    {
+        let first = self.out.len();
+        let result = self.step_inner(config, role, |_| None, code);
+        let is_reply = |recorded: &mut Recorded<P>| matches!(recorded.effect, Effect::Reply { .. });
+        self.out.extract_if(first.., is_reply).for_each(drop);
+        result
+    }
+
+    fn step_inner<I: Protocol, R>(
+        &mut self,
+        config: &I::Config,
+        role: impl Fn(P::Role) -> I::Role,
+        to_reply: fn(ReplyOf<I>) -> Option<ReplyOf<P>>,
+        code: impl FnOnce(&mut Effects<'_, I>) -> R,
+    ) -> (R, Heard<I>)
+    where
+        P: Protocol<Message: Wraps<I::Message>, Timer: Wraps<I::Timer>>,
+        P: Protocol<Event: From<I::Event>, Record: From<I::Record>>,
+        I::Event: Clone,
+    {
+        let roles: Vec<I::Role> = self.roles.iter().copied().map(role).collect();
         let nothing = BugSet::NONE;
         let mut out = Vec::new();
         let result = code(&mut Effects {
             me: self.me,
-            config: P::config(self.config),
+            config,
             extension: self.extension,
             roles: &roles,
             now: self.now,
@@ -112,7 +147,7 @@ impl<P: Protocol> Effects<'_, P> {
                 Effect::Note(event) => heard.events.push(event.clone()),
                 _ => {}
             }
-            if let Some(effect) = outer::<P, I>(effect) {
+            if let Some(effect) = outer::<P, I>(effect, to_reply) {
                 self.out.push(Recorded { effect, held });
             }
         }
@@ -121,12 +156,19 @@ impl<P: Protocol> Effects<'_, P> {
 }
 
 /// An effect of the inner protocol as one of the outer protocol; none where only that hears of it.
-fn outer<P: Embeds<I>, I: Protocol>(effect: Effect<I>) -> Option<Effect<P>> {
+fn outer<P, I: Protocol>(
+    effect: Effect<I>,
+    to_reply: fn(ReplyOf<I>) -> Option<ReplyOf<P>>,
+) -> Option<Effect<P>>
+where
+    P: Protocol<Message: Wraps<I::Message>, Timer: Wraps<I::Timer>, Event: From<I::Event>>,
+    P::Record: From<I::Record>,
+{
     Some(match effect {
         Effect::Send { to, body } => Effect::Send { to, body: Wraps::wrap(body) },
         Effect::Reply { call, outcome } => {
             let outcome = match outcome {
-                Outcome::Ok(reply) => Outcome::Ok(P::reply(reply)?),
+                Outcome::Ok(reply) => Outcome::Ok(to_reply(reply)?),
                 Outcome::Failed => Outcome::Failed,
                 Outcome::Unknown => Outcome::Unknown,
             };
@@ -135,9 +177,9 @@ fn outer<P: Embeds<I>, I: Protocol>(effect: Effect<I>) -> Option<Effect<P>> {
         Effect::Note(event) => Effect::Note(event.into()),
         Effect::Arm { timer, after } => Effect::Arm { timer: Wraps::wrap(timer), after },
         Effect::Disarm(timer) => Effect::Disarm(Wraps::wrap(timer)),
-        Effect::Append(record) => Effect::Append(record),
+        Effect::Append(record) => Effect::Append(record.into()),
         Effect::Truncate { keep } => Effect::Truncate { keep },
-        Effect::Rewrite(records) => Effect::Rewrite(records),
+        Effect::Rewrite(records) => Effect::Rewrite(records.into_iter().map(Into::into).collect()),
         Effect::Count { name, by } => Effect::Count { name, by },
         Effect::Gauge { name, value } => Effect::Gauge { name, value },
         Effect::Level { name, value } => Effect::Level { name, value },

@@ -7,6 +7,7 @@ use std::fmt;
 use std::rc::Rc;
 use std::sync::Arc;
 
+use crate::assessment::Assessment;
 use crate::protocol::NodeId;
 use crate::time::SimTime;
 
@@ -48,6 +49,15 @@ pub trait Monitor<E> {
     /// with [`counted`].
     fn examined(&self) -> Option<Evidence> {
         None
+    }
+
+    /// Reports what only a global observer knows, such as the number of lost records. Called when
+    /// the run ends, before [`Protocol::assess`](crate::protocol::Protocol::assess).
+    ///
+    /// # Errors
+    /// If the final state violates the property. The error is ignored after another safety violation.
+    fn finish(&mut self, _run: &mut Assessment) -> Result<(), Breach> {
+        Ok(())
     }
 }
 
@@ -111,6 +121,10 @@ impl<E, F: Fn(&E) -> bool, M: Monitor<E>> Monitor<E> for Counted<F, M> {
 
     fn examined(&self) -> Option<Evidence> {
         Some(self.evidence.clone())
+    }
+
+    fn finish(&mut self, run: &mut Assessment) -> Result<(), Breach> {
+        self.monitor.finish(run)
     }
 }
 

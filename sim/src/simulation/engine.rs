@@ -109,7 +109,7 @@ pub(super) trait Engine<'a> {
     /// The monitored invariants, and how much each has examined.
     fn invariant_evidence(&self) -> Vec<(&'static str, Evidence)>;
     /// Lets the protocol qualify the verdict.
-    fn assess(&self, run: &mut Assessment);
+    fn assess(&mut self, run: &mut Assessment);
     /// The planted bugs of all nodes.
     fn bugs(&self) -> BugSet;
     /// The verdict over the history, if it was kept.

@@ -87,12 +87,12 @@ impl<'a> dyn Engine<'a> + '_ {
             let why = why.clone();
             self.world_mut().violate("progress", ViolationKind::Liveness, &[], why, citation);
         }
-        let violations = std::mem::take(&mut self.world_mut().violations);
         let mut assessment = Assessment::new(self.metrics(), self.plan().duration);
         if self.no_server_ran() {
             assessment.warn(NO_SERVER);
         }
         self.assess(&mut assessment);
+        let violations = std::mem::take(&mut self.world_mut().violations);
         let mut invariants = self.invariant_evidence();
         for (name, evidence) in &mut invariants {
             if violations.iter().any(|violation| violation.property == *name) {

@@ -20,7 +20,7 @@ use crate::plan::{Plan, Watch};
 use crate::protocol::{
     Config as _, Input, Kinds as _, Message as _, NodeId, Protocol, Reach, Survivor,
 };
-use crate::record::RowKind;
+use crate::record::{RowKind, ViolationKind};
 use crate::service::{Outcome, Sequential as _, Service};
 use crate::time::{LocalTime, SimTime, Span};
 
@@ -281,8 +281,18 @@ impl<'a, P: Protocol> Engine<'a> for Simulation<'a, P> {
         all
     }
 
-    fn assess(&self, run: &mut Assessment) {
+    fn assess(&mut self, run: &mut Assessment) {
         run.key_figures = P::KEY_FIGURES;
+        let kind = ViolationKind::Safety;
+        let was_safe = self.world.violations.iter().all(|violation| violation.kind != kind);
+        for watcher in &mut self.watchers {
+            if let Err(breach) = watcher.monitor.finish(run)
+                && was_safe
+            {
+                let (name, citation) = (watcher.invariant.name, watcher.invariant.citation);
+                self.world.violate(name, kind, &breach.nodes, breach.message, citation);
+            }
+        }
         P::assess(self.versions.common.config, run);
     }
 
