@@ -14,6 +14,8 @@ pub mod extension;
 pub mod invariant;
 pub mod law;
 pub mod metrics;
+#[doc(hidden)]
+pub mod observe;
 pub mod plan;
 pub mod prefetch;
 pub mod protocol;

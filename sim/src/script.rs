@@ -8,6 +8,7 @@
 //! `n1->n2 AppendEntries` all of a kind on a link, `n1->n2` all on a link, and `*` stands for any
 //! node: `*->n3`. Several may stand in a row.
 
+use crate::observe::ObservedRun;
 use crate::record::Violation;
 
 /// The commands of a stage, with what they take and do.
@@ -46,4 +47,9 @@ pub trait Stage {
     fn command(&mut self, words: &[&str]) -> Result<Vec<String>, String>;
     /// What has been violated so far.
     fn violations(&self) -> &[Violation];
+    /// The function that runs this protocol and records its steps. Unstable.
+    #[doc(hidden)]
+    fn observed_run(&self) -> Option<ObservedRun> {
+        None
+    }
 }

@@ -25,6 +25,7 @@ mod ledger;
 mod links;
 mod network;
 mod node;
+mod observed;
 mod parcels;
 mod processor;
 mod progress;

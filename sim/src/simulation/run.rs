@@ -34,7 +34,11 @@ pub(crate) fn run<P: Protocol>(plan: &Plan, seed: u64, watch: &Watch) -> Record 
     run_engine(Box::new(Simulation::<P>::new(plan, seed, watch.trace_rows)), seed, watch)
 }
 
-fn run_engine<'a>(mut engine: Box<dyn Engine<'a> + 'a>, seed: u64, watch: &Watch) -> Record {
+pub(super) fn run_engine<'a>(
+    mut engine: Box<dyn Engine<'a> + 'a>,
+    seed: u64,
+    watch: &Watch,
+) -> Record {
     let nodes = engine.plan().nodes.len();
     let world = engine.world_mut();
     world.progress = watch.progress;

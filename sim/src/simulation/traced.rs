@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use super::observed::Recorder;
 use super::shelf::Shelf;
 use super::{Occasion, Simulation};
 use crate::effects::{Effect, Recorded};
@@ -20,6 +21,8 @@ pub(super) struct Traced<P: Protocol> {
     shown: Vec<Sketch>,
     /// To be written to, again and again.
     view: View,
+    /// If set, steps are summarized instead of traced.
+    pub(super) recorder: Option<Recorder>,
 }
 
 impl<P: Protocol> Traced<P> {
@@ -29,6 +32,7 @@ impl<P: Protocol> Traced<P> {
             inboxes: BTreeMap::new(),
             shown: vec![Sketch::default(); nodes],
             view: View::sketch(),
+            recorder: None,
         }
     }
 }
@@ -55,6 +59,9 @@ impl<P: Protocol> Simulation<'_, P> {
     pub(super) fn trace_step(&mut self, id: NodeId, occasion: Occasion) {
         let row = self.row();
         let Some(traced) = &mut self.traced else { return };
+        if traced.recorder.is_some() {
+            return self.record_step(id, occasion);
+        }
         for recorded in &self.buffer {
             match recorded {
                 Recorded { effect: Effect::Arm { timer, .. }, held: false } => {

@@ -10,6 +10,7 @@ use super::Simulation;
 use super::engine::{Actor, Engine};
 use super::network::CutShape;
 use super::workload::Wish;
+use crate::observe::ObservedRun;
 use crate::plan::Plan;
 use crate::protocol::{NodeId, Protocol};
 use crate::record::{RowKind, Violation};
@@ -29,11 +30,11 @@ pub(crate) fn stage<P: Protocol>(plan: &Plan) -> Box<dyn Stage + '_> {
     simulation.world.by_hand = true;
     // Where there is no time, clocks are right and nobody is slow.
     simulation.nodes.iter_mut().for_each(|node| node.quirks = None);
-    Box::new(ByHand(Box::new(simulation)))
+    Box::new(ByHand(Box::new(simulation), super::observed::run::<P>))
 }
 
 /// A simulation that waits for commands.
-struct ByHand<'a>(Box<dyn Engine<'a> + 'a>);
+struct ByHand<'a>(Box<dyn Engine<'a> + 'a>, ObservedRun);
 
 impl Stage for ByHand<'_> {
     fn command(&mut self, words: &[&str]) -> Result<Vec<String>, String> {
@@ -60,6 +61,10 @@ impl Stage for ByHand<'_> {
 
     fn violations(&self) -> &[Violation] {
         &self.0.world().violations
+    }
+
+    fn observed_run(&self) -> Option<ObservedRun> {
+        Some(self.1)
     }
 }
 
