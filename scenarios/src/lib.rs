@@ -54,4 +54,6 @@ pub use report::{Finding, Place, Report, Severity};
 pub use schema::schema;
 pub use starter::starter;
 pub use suggest::nearest;
+#[doc(hidden)]
+pub use swarm::SearchSpace;
 pub use swarm::{Drawn, Swarm};

@@ -12,6 +12,24 @@ use crate::toml_text;
 
 /// The scenario of a seed, and the families that were drawn.
 pub(super) fn write(swarm: &Swarm, seed: u64, profile: &str) -> (String, Vec<&'static str>) {
+    let (day, drawn) = generate(swarm, seed, profile);
+    let families = match drawn.is_empty() {
+        true => "no fault families".to_owned(),
+        false => drawn.join(", "),
+    };
+    let head = format!(
+        "# Scenario generated from {} for seed {seed}: profile {profile}, {families}.\n",
+        swarm.scenario
+    );
+    (head + &toml_text::document(&day), drawn)
+}
+
+/// The scenario of a seed as a JSON document, and its fault families.
+pub(super) fn generate(
+    swarm: &Swarm,
+    seed: u64,
+    profile: &str,
+) -> (Map<String, Value>, Vec<&'static str>) {
     let mut day = swarm.base.as_object().expect("a scenario is a table").clone();
     day.insert("seed".to_owned(), json!(seed));
     day.insert("heal".to_owned(), text(swarm.heal));
@@ -51,15 +69,7 @@ pub(super) fn write(swarm: &Swarm, seed: u64, profile: &str) -> (String, Vec<&'s
         faults.push(json!({ "at": text(swarm.heal), "restart": plural }));
     }
     day.insert("fault".to_owned(), Value::Array(faults));
-    let story = match drawn.is_empty() {
-        true => "no fault families".to_owned(),
-        false => drawn.join(", "),
-    };
-    let head = format!(
-        "# Scenario generated from {} for seed {seed}: profile {profile}, {story}.\n",
-        swarm.scenario
-    );
-    (head + &toml_text::document(&day), drawn)
+    (day, drawn)
 }
 
 /// How many nodes of the first role there are.

@@ -11,6 +11,7 @@
 mod day;
 mod dice;
 mod families;
+mod space;
 
 use std::borrow::Cow;
 use std::fmt;
@@ -33,6 +34,7 @@ use dice::Dice;
 use families::{FAMILIES, Family};
 
 pub(crate) use families::{families, names};
+pub use space::SearchSpace;
 
 /// A scenario that draws a day for every seed.
 pub struct Swarm {
@@ -153,7 +155,7 @@ impl Swarm {
             None => Vec::new(),
             Some(names) => reached(desk, names, &path.key("reaches"), entry)?,
         };
-        let heal = plan.heal.map_or(Span(plan.duration.0 / 10 * 6), |heal| Span(heal.0));
+        let heal = heal_time(plan);
         let mut base = desk.tree.to_json();
         for key in ["swarm", "matrix", "extends"] {
             base.as_object_mut().expect("a scenario is a table").remove(key);
@@ -176,13 +178,17 @@ impl Swarm {
         }))
     }
 
-    /// Draws the day of a seed.
+    fn profile(&self, seed: u64) -> &'static str {
+        PROFILES[Dice::of(seed, SUBJECT_PROFILE).weighted(&self.profiles)]
+    }
+
+    /// Generates the scenario of a seed.
     fn draw(&self, seed: u64) -> Result<Drawn, Report> {
-        let profile = Dice::of(seed, SUBJECT_PROFILE).weighted(&self.profiles);
-        let (text, families) = day::write(self, seed, PROFILES[profile]);
+        let profile = self.profile(seed);
+        let (text, families) = day::write(self, seed, profile);
         let request = Request::of(&self.scenario);
         let loaded = load_text(text.as_bytes(), &request, &self.catalog)?;
-        Ok(Drawn { plan: loaded.plan, text, profile: PROFILES[profile], families })
+        Ok(Drawn { plan: loaded.plan, text, profile, families })
     }
 
     /// The value of a setting that the command line or the matrix set.
@@ -200,6 +206,10 @@ impl Swarm {
             _ => Dice::of(seed, SUBJECT_IS_ON + family.number).percent(50),
         }
     }
+}
+
+fn heal_time(plan: &Plan) -> Span {
+    plan.heal.map_or(Span(plan.duration.0 / 10 * 6), |heal| Span(heal.0))
 }
 
 fn own_configs(plan: &Plan) -> Vec<(String, ErasedConfig)> {

@@ -1,0 +1,60 @@
+//! The scenarios that a search may derive from a loaded one.
+
+use rehearsal_sim::plan::Plan;
+use rehearsal_sim::time::Span;
+use serde_json::{Map, Value};
+
+use super::families::FAMILIES;
+use super::{day, heal_time};
+use crate::load::{Loaded, Request, load_text};
+use crate::report::Report;
+use crate::toml_text;
+
+/// Generates and loads variants of a scenario as JSON documents. Unstable.
+#[derive(Clone, Copy, Debug)]
+pub struct SearchSpace<'a>(pub &'a Loaded);
+
+impl SearchSpace<'_> {
+    /// The scenario as written, with its overrides and without `[swarm]`.
+    pub fn base(self) -> Map<String, Value> {
+        let mut base = self.0.whole.as_object().expect("a scenario is a table").clone();
+        base.remove("swarm");
+        base
+    }
+
+    /// The scenario that `[swarm]` generates for a seed. Its own faults precede the generated ones.
+    pub fn generate(self, seed: u64) -> Option<Map<String, Value>> {
+        let swarm = self.0.swarm.as_ref()?;
+        Some(day::generate(swarm, seed, swarm.profile(seed)).0)
+    }
+
+    /// The fault families that the protocol must tolerate.
+    pub fn families(self) -> Vec<&'static str> {
+        match &self.0.swarm {
+            Some(swarm) => swarm.families.iter().map(|family| family.name).collect(),
+            None => FAMILIES.iter().filter(|one| one.in_envelope).map(|one| one.name).collect(),
+        }
+    }
+
+    /// The time at which faults stop.
+    pub fn heal(self) -> Span {
+        heal_time(&self.0.plan)
+    }
+
+    /// Writes a variant as a scenario file and loads the plan from that text.
+    ///
+    /// # Errors
+    /// Returns the diagnostics of an invalid variant.
+    pub fn load(self, variant: &Map<String, Value>, seed: u64) -> Result<(String, Plan), Report> {
+        let name = &self.0.plan.scenario;
+        let text = format!(
+            "# Scenario generated from {} for seed {seed}: profile guided.\n{}",
+            name.replace(char::is_control, " "),
+            toml_text::document(variant)
+        );
+        let own = [self.0.entry];
+        let catalog = self.0.swarm.as_ref().map_or(&own[..], |swarm| &swarm.catalog);
+        let loaded = load_text(text.as_bytes(), &Request::of(name), catalog)?;
+        Ok((text, loaded.plan))
+    }
+}
