@@ -320,6 +320,17 @@ pub trait Protocol: Sized + Debug + 'static {
     /// Handles one input atomically. Effects are applied after the method returns.
     fn step(&mut self, input: Input<Self>, fx: &mut Effects<'_, Self>);
 
+    /// Returns a timer that fires at once if a message from this node is dropped because the
+    /// receiver is unreachable: it is partitioned, or it is down and does not refuse. `kind` and
+    /// `quote` are as in [`Input::Refused`]. Random loss and scripts fire no timer.
+    ///
+    /// This models a connect timeout where a message stands for a new connection, without the cost
+    /// of handshake messages. A real node detects only silence, so use the timer to start the
+    /// timeout, and change nothing that others can observe until that expires.
+    fn unreachable_timer(&self, _kind: usize, _quote: u64) -> Option<Self::Timer> {
+        None
+    }
+
     /// Prefetches the state needed to handle an upcoming message, using
     /// [`prefetch`](crate::prefetch). This optimization is called only in large clusters and does
     /// not affect results. It helps when a node's state exceeds a few cache lines.

@@ -83,13 +83,15 @@ pub(super) trait Engine<'a> {
     fn work(&mut self, id: NodeId);
     /// The sender of a message hears that it was turned away.
     fn hear_of_refusal(&mut self, at: Address, quote: u64);
+    /// Arms the sender's timer, if it has one, for a message whose receiver is unreachable.
+    fn report_unreachable(&mut self, at: Address, quote: u64);
     /// An application calls an operation on a client node.
     fn call(&mut self, client: NodeId, user: Option<u32>, what: Wish);
 
     /// A copy that was put aside arrives at this time.
     fn deliver_parcel(&mut self, at: SimTime, number: u32, address: Address, sent: SimTime);
-    /// The contents of a copy that was put aside are gone.
-    fn forget_parcel(&mut self, number: u32);
+    /// Discards the body of a message in flight, and returns its quote.
+    fn forget_parcel(&mut self, number: u32) -> u64;
 
     /// On a stage: the messages in flight by number, in the order they were sent.
     fn parked(&self) -> Vec<(u32, Address)>;

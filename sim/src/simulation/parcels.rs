@@ -181,12 +181,16 @@ impl<'a> dyn Engine<'a> + '_ {
 
     /// A copy dies on its way; it is counted by its cause already.
     fn drop_parcel(&mut self, number: u32, why: u64, text: &str) {
-        self.forget_parcel(number);
+        let quote = self.forget_parcel(number);
         let world = self.world_mut();
         let parcel = world.parcels.take(number);
         world.wire.leave(world.now, parcel.sent);
         world.messages.in_flight -= 1;
         world.drops(parcel.at, why, text);
+        // The link is cut, or there is no route.
+        if matches!(why, 2 | 4) {
+            self.report_unreachable(parcel.at, quote);
+        }
     }
 
     /// A wire has sent what was due.
@@ -248,7 +252,7 @@ impl<'a> dyn Engine<'a> + '_ {
         if world.by_hand || is_off || !world.network.refuses() {
             world.messages.dropped.down += 1;
             world.drops(at, 3, "the receiver is down");
-            return;
+            return self.report_unreachable(at, quote);
         }
         world.messages.dropped.refused += 1;
         world.drops(at, 6, "the receiver's host refuses it: the process is down");

@@ -311,6 +311,7 @@ impl<P: Protocol> Simulation<'_, P> {
             Fate::Cut => {
                 world.messages.dropped.cut += 1;
                 world.drops(at, 2, CUT);
+                self.engine().report_unreachable(at, body.quote());
             }
             fate @ (Fate::Spoils(_) | Fate::Undecided) => self.put_aside(at, fate, body),
         }
@@ -363,7 +364,7 @@ impl<P: Protocol> Simulation<'_, P> {
     }
 
     #[inline(never)]
-    fn arm(&mut self, id: NodeId, timer: P::Timer, after: SpanRange) {
+    pub(super) fn arm(&mut self, id: NodeId, timer: P::Timer, after: SpanRange) {
         let node = &mut self.nodes[id.index()];
         let is_outer = P::Timer::EMBEDDED > 0 && timer.kind() >= P::Timer::EMBEDDED;
         let draws = match if is_outer { node.outer.as_mut() } else { None } {

@@ -201,6 +201,15 @@ impl<'a, P: Protocol> Engine<'a> for Simulation<'a, P> {
         self.step(at.from(), Input::Refused { to: at.to(), kind: at.kind(), quote });
     }
 
+    fn report_unreachable(&mut self, at: Address, quote: u64) {
+        if !self.world.by_hand
+            && let Some(sender) = &self.nodes[at.from().index()].state
+            && let Some(timer) = sender.unreachable_timer(at.kind(), quote)
+        {
+            self.arm(at.from(), timer, Span::ZERO.into());
+        }
+    }
+
     fn call(&mut self, client: NodeId, user: Option<u32>, what: Wish) {
         Simulation::call(self, client, user, what);
     }
@@ -210,8 +219,8 @@ impl<'a, P: Protocol> Engine<'a> for Simulation<'a, P> {
         self.queue.push(at, Event::Arrive(Flight { at: address, sent, body }));
     }
 
-    fn forget_parcel(&mut self, number: u32) {
-        self.parcels[number as usize] = None;
+    fn forget_parcel(&mut self, number: u32) -> u64 {
+        self.parcels[number as usize].take().map_or(0, |body| body.quote())
     }
 
     fn parked(&self) -> Vec<(u32, Address)> {
