@@ -67,7 +67,7 @@ impl Leader {
         last_index: u64,
         pending: BTreeMap<Session, u64>,
     ) -> Leader {
-        let servers = fx.all(Role::Server).count();
+        let servers = fx.all(Role::Server).last().map_or(0, |last| last.index() + 1);
         Leader {
             next_index: vec![last_index + 1; servers],
             match_index: vec![0; servers],
