@@ -98,8 +98,7 @@ impl Mixture {
 /// What is neither drawn straight nor from one table.
 #[derive(Debug)]
 pub(super) enum Compound {
-    /// An exponential distribution with this mean in nanoseconds, computed at each draw.
-    Exponential(f64),
+    Exponential(super::table::Exponential),
     Pareto(super::tail::Pareto),
     Quantiles(Quantiles),
     Samples(Samples),
@@ -115,7 +114,7 @@ impl Compound {
     #[inline(never)]
     pub(super) fn draw(&self, bits: u64) -> u64 {
         match self {
-            Compound::Exponential(mean) => super::table::draw_exponential(*mean, bits),
+            Compound::Exponential(scaled) => scaled.draw(bits),
             Compound::Pareto(pareto) => pareto.draw(bits),
             Compound::Quantiles(quantiles) => quantiles.draw(bits),
             Compound::Samples(samples) => samples.draw(bits),
@@ -125,7 +124,7 @@ impl Compound {
 
     pub(super) fn mean_units(&self) -> Option<u128> {
         match self {
-            Compound::Exponential(mean) => Some(super::table::exponential(*mean).mean_units()),
+            Compound::Exponential(scaled) => Some(scaled.table().mean_units()),
             Compound::Pareto(pareto) => pareto.mean_units(),
             Compound::Quantiles(quantiles) => quantiles.mean_units(),
             Compound::Samples(samples) => Some(samples.mean_units()),

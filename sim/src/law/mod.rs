@@ -200,7 +200,7 @@ impl Law {
         Sampler(match self {
             Law::Constant(span) => Shape::Uniform { from: span.0, width: 0 },
             Law::Uniform { from, to } => Shape::Uniform { from: from.0, width: to.0 - from.0 },
-            Law::Exponential { mean } => table(table::exponential(mean.0 as f64)),
+            Law::Exponential { mean } => table(table::Exponential::new(mean.0 as f64).table()),
             Law::Lognormal { median, p99 } => {
                 table(table::lognormal(median.0 as f64, p99.0 as f64))
             }
@@ -219,11 +219,11 @@ impl Law {
     }
 
     /// Like [`Law::compile`], with identical samples, but without a table for an exponential
-    /// distribution. Building one costs as much as 3,000 samples computed directly.
+    /// distribution.
     pub(crate) fn compile_for_few_draws(&self) -> Sampler {
         match self {
             Law::Exponential { mean } if self.check().is_ok() => {
-                Sampler(Compound::Exponential(mean.0 as f64).shape())
+                Sampler(Compound::Exponential(table::Exponential::new(mean.0 as f64)).shape())
             }
             _ => self.compile(),
         }

@@ -44,9 +44,40 @@ pub(super) struct Pair {
     pub(super) above: f64,
 }
 
-/// The exponential law of this mean in nanoseconds.
-pub(super) fn exponential(mean: f64) -> Table {
-    Table::build(|tail| exponential_pair(mean, tail))
+/// An exponential distribution as a multiple of the one with mean 1. It gives the same samples as
+/// its table: slightly more slowly, but it costs nothing to build.
+#[derive(Debug)]
+pub(super) struct Exponential {
+    /// In units of 2^-`fraction_bits` ns.
+    mean: f64,
+    fraction_bits: u32,
+}
+
+/// The nodes of the exponential distribution with mean 1.
+#[allow(clippy::disallowed_types, reason = "a constant")]
+static UNIT_EXPONENTIAL: std::sync::LazyLock<Vec<f64>> = std::sync::LazyLock::new(|| {
+    let pair = |from_end| exponential_pair(1.0, tail(from_end));
+    (0..SIDE)
+        .map(|node| pair(node).below)
+        .chain((0..=SIDE).rev().map(|node| pair(node).above))
+        .collect()
+});
+
+impl Exponential {
+    /// `mean` is in nanoseconds.
+    pub(super) fn new(mean: f64) -> Exponential {
+        let fraction_bits = fraction_bits(longest_exponential(mean));
+        Exponential { mean: mean * (1_u64 << fraction_bits) as f64, fraction_bits }
+    }
+
+    pub(super) fn table(&self) -> Table {
+        let nodes = UNIT_EXPONENTIAL.iter().map(|node| to_units(node * self.mean)).collect();
+        Table { nodes, fraction_bits: self.fraction_bits }
+    }
+
+    pub(super) fn draw(&self, bits: u64) -> u64 {
+        interpolate(bits, self.fraction_bits, |node| to_units(UNIT_EXPONENTIAL[node] * self.mean))
+    }
 }
 
 fn exponential_pair(mean: f64, tail: f64) -> Pair {
@@ -160,15 +191,6 @@ impl Table {
     }
 }
 
-/// The same value as `exponential(mean).draw(bits)`, from the two table nodes that it needs.
-pub(super) fn draw_exponential(mean: f64, bits: u64) -> u64 {
-    let fraction_bits = fraction_bits(longest_exponential(mean));
-    interpolate(bits, fraction_bits, |node| {
-        let Pair { below, above } = exponential_pair(mean, tail(node.min(2 * SIDE - node)));
-        to_units(if node < SIDE { below } else { above } * (1_u64 << fraction_bits) as f64)
-    })
-}
-
 /// Interpolates between the two nodes around the probability `bits / 2^64`.
 #[inline(always)]
 fn interpolate(bits: u64, fraction_bits: u32, node: impl Fn(usize) -> u64) -> u64 {
@@ -203,5 +225,15 @@ pub(super) fn to_units(value: f64) -> u64 {
 impl fmt::Debug for Table {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Table({} nodes)", self.nodes.len())
+    }
+}
+
+#[cfg(test)]
+proptest::proptest! {
+    #[test]
+    fn scaling_the_unit_exponential_is_exact(mean in 1..1_u64 << 48, scale in 0..48) {
+        let mean = (mean >> scale).max(1) as f64;
+        let built = Table::build(|tail| exponential_pair(mean, tail));
+        proptest::prop_assert!(Exponential::new(mean).table().nodes == built.nodes);
     }
 }

@@ -36,7 +36,12 @@ impl FaultLaws {
                 When::Every { gap, .. } => Some(gap.compile_for_few_draws()),
                 When::On(trigger) => Some(trigger.after.compile_for_few_draws()),
             },
-            own: planned.fault.laws().into_iter().map(|law| Arc::new(law.compile())).collect(),
+            own: planned
+                .fault
+                .laws()
+                .into_iter()
+                .map(|law| Arc::new(law.compile_for_few_draws()))
+                .collect(),
         };
         faults.iter().enumerate().map(laws).collect()
     }
