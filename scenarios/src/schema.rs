@@ -1,6 +1,9 @@
 //! The JSON schema of the language, for editors: made from the types that serde reads and from the
 //! catalog.
 
+use std::cell::RefCell;
+use std::rc::Rc;
+
 use rehearsal_sim::catalog::Entry;
 use schemars::JsonSchema;
 use schemars::generate::{SchemaGenerator, SchemaSettings};
@@ -119,6 +122,19 @@ pub(crate) fn complete_schema(catalog: &[Entry]) -> Value {
         add_order(&mut root, &format!("/properties/{}", entry.name), entry, &|value| value);
     }
     root
+}
+
+/// The schema of a protocol's settings. The latest is cached, because a swarm loads a scenario per seed.
+pub(crate) fn of_config(entry: &Entry) -> Rc<Value> {
+    type Cached = (fn() -> Value, Rc<Value>);
+    thread_local!(static LATEST: RefCell<Option<Cached>> = const { RefCell::new(None) });
+    LATEST.with_borrow_mut(|latest| {
+        latest.take_if(|(build, _)| !std::ptr::fn_addr_eq(*build, entry.config_schema));
+        latest
+            .get_or_insert_with(|| (entry.config_schema, Rc::new((entry.config_schema)())))
+            .1
+            .clone()
+    })
 }
 
 /// The schema of a table, in place of a reference to it.

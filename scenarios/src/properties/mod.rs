@@ -41,7 +41,7 @@ impl Expander<'_> {
     pub(crate) fn expand(&mut self, tree: &mut Tree, path: &Path, catalog: &[Entry]) {
         for (key, value) in tree.table_mut().into_iter().flatten() {
             if let Some(entry) = catalog.iter().find(|entry| entry.name == key) {
-                let root = (entry.config_schema)();
+                let root = crate::schema::of_config(entry);
                 self.visit(value, &root, &root, &path.key(key));
             } else if key == "node" {
                 for (name, node) in value.table_mut().into_iter().flatten() {

@@ -24,7 +24,7 @@ pub(super) fn check(
     cluster: Option<&Cast>,
 ) -> Option<()> {
     let Some(table) = desk.tree.at(path) else { return Some(()) };
-    let root = (entry.config_schema)();
+    let root = crate::schema::of_config(entry);
     let size_varies = desk.tree.get("swarm").is_some();
     let mut checker = Checker { root: &root, cluster, size_varies, findings: Vec::new() };
     checker.visit(table, &root, path);

@@ -101,7 +101,7 @@ fn misplaced(desk: &Desk<'_>, at: &Path, entry: &Entry) -> Vec<String> {
     if unknown.is_empty() {
         return Vec::new();
     }
-    let schema = (entry.config_schema)();
+    let schema = crate::schema::of_config(entry);
     let is_parameter = |key: &&String| schema["properties"].get(key.as_str()).is_some();
     unknown.into_iter().filter(is_parameter).cloned().collect()
 }

@@ -107,7 +107,8 @@ fn targets_make_sense(desk: &mut Desk<'_>, path: &Path, fault: &Fault, when: &Wh
 /// The one key that says what goes wrong.
 fn kind(desk: &mut Desk<'_>, at: &Path) -> Option<&'static str> {
     let tree = desk.tree;
-    let written = |kind: &str| tree.at(at).and_then(|table| table.get(kind));
+    let fault = tree.at(at);
+    let written = |kind: &str| fault.and_then(|table| table.get(kind));
     let mut kinds: Vec<&'static str> =
         FAULT_KINDS.into_iter().filter(|kind| written(kind).is_some()).collect();
     kinds.compact_sort_by_key(|kind| written(kind).map(|tree: &Tree| tree.key.clone()));
