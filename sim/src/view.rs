@@ -181,15 +181,21 @@ impl View {
         }
         let Some(sketch) = &mut self.sketch else { return };
         let mut begins = [(0, 0); 8];
-        let mut count = 0;
-        for (epoch, index) in newest_first.take(MOST_CELLS).zip((0..=last_index).rev()) {
-            if count == 0 || begins[count - 1].0 != epoch {
-                if count == begins.len() {
-                    break;
-                }
-                count += 1;
+        let (mut count, mut current) = (0, None);
+        let cells = usize::try_from(last_index)
+            .map_or(MOST_CELLS, |last| last.saturating_add(1).min(MOST_CELLS));
+        for (age, epoch) in newest_first.take(cells).enumerate() {
+            if current == Some(epoch) {
+                continue;
             }
-            begins[count - 1] = (epoch, index);
+            if count == begins.len() {
+                break;
+            }
+            if count > 0 {
+                begins[count - 1].1 = last_index - age as u64 + 1;
+            }
+            (begins[count].0, current) = (epoch, Some(epoch));
+            count += 1;
         }
         let Some((oldest, newer)) = begins[..count].split_last() else { return };
         sketch.shape(name, |text| {

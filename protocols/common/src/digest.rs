@@ -21,6 +21,7 @@ pub const fn mix(digest: u64, word: u64) -> u64 {
 
 /// The digest of a few words.
 #[must_use]
+#[inline]
 pub fn of(words: &[u64]) -> u64 {
     words.iter().fold(EMPTY, |digest, word| mix(digest, *word))
 }

@@ -36,7 +36,7 @@ impl Session {
 /// `client1.0.2`, once traces have put names for numbers: slot 2 of `client1` in its first life.
 impl fmt::Debug for Session {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:?}.{}.{}", self.client, self.incarnation, self.slot)
+        write!(f, "NodeId({}).{}.{}", self.client.0, self.incarnation, self.slot)
     }
 }
 

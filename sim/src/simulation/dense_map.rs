@@ -1,82 +1,146 @@
-//! A sorted map that costs the compiler little.
+//! A hash map whose iteration order depends only on the sequence of operations, never on hashes.
 //!
-//! The engine is compiled for each protocol, and each has timers of its own type. A `BTreeMap` of a
-//! new type is six thousand lines of the compiler's intermediate code, this a tenth of that.
+//! The engine instantiates it for each protocol's timers, so it is also small to compile.
 
-/// Values by key, in the order of the keys: a tree of two levels. What is put in or taken out moves at
-/// most [`MOST`] others, and the list of the boards.
+use std::hash::{Hash, Hasher};
+
+/// Entries lie in one vector, and each bucket is a chain of indices into it.
 #[derive(Debug)]
-pub(crate) struct Shelf<K, V> {
-    /// None is empty.
-    boards: Vec<Vec<(K, V)>>,
+pub(crate) struct DenseMap<K, V> {
+    entries: Vec<(K, V)>,
+    /// For each entry, the next one in its bucket.
+    next: Vec<usize>,
+    /// The first entry of each bucket. The length is zero or a power of two.
+    buckets: Vec<usize>,
 }
 
-/// At most so many on one board.
-const MOST: usize = 64;
+const END: usize = usize::MAX;
 
-impl<K, V> Default for Shelf<K, V> {
-    fn default() -> Shelf<K, V> {
-        Shelf { boards: Vec::new() }
+impl<K, V> Default for DenseMap<K, V> {
+    fn default() -> Self {
+        DenseMap { entries: Vec::new(), next: Vec::new(), buckets: Vec::new() }
     }
 }
 
-impl<K: Ord, V> Shelf<K, V> {
-    /// The board of a key, and its place there, or where it would be.
-    fn place(&self, key: &K) -> (usize, Result<usize, usize>) {
-        let next = self.boards.partition_point(|board| board[0].0 <= *key);
-        let board = next.saturating_sub(1);
-        let place = |board: &Vec<(K, V)>| board.binary_search_by(|(other, _)| other.cmp(key));
-        (board, self.boards.get(board).map_or(Err(0), place))
+impl<K: Eq + Hash, V> DenseMap<K, V> {
+    #[allow(clippy::cast_possible_truncation, reason = "any bits of the hash will do")]
+    fn bucket(&self, key: &K) -> usize {
+        let mut hasher = Multiply(0);
+        key.hash(&mut hasher);
+        hasher.finish() as usize & self.buckets.len().wrapping_sub(1)
     }
 
-    /// Puts a value under a key; gives back the one that was there.
-    pub(crate) fn insert(&mut self, key: K, value: V) -> Option<V> {
-        let (nth, place) = self.place(&key);
-        if self.boards.is_empty() {
-            self.boards.push(Vec::new());
+    fn find(&self, key: &K) -> Option<usize> {
+        let mut index = *self.buckets.get(self.bucket(key))?;
+        while self.entries.get(index)?.0 != *key {
+            index = self.next[index];
         }
-        let board = &mut self.boards[nth];
-        match place {
-            Ok(place) => return Some(std::mem::replace(&mut board[place].1, value)),
-            Err(place) => board.insert(place, (key, value)),
-        }
-        if board.len() > MOST {
-            let rest = board.split_off(MOST / 2);
-            self.boards.insert(nth + 1, rest);
-        }
-        None
-    }
-
-    pub(crate) fn remove(&mut self, key: &K) -> Option<V> {
-        let (nth, Ok(place)) = self.place(key) else { return None };
-        let (_, value) = self.boards[nth].remove(place);
-        if self.boards[nth].is_empty() {
-            self.boards.remove(nth);
-        }
-        Some(value)
-    }
-
-    /// Takes out the last.
-    pub(crate) fn pop(&mut self) -> Option<(K, V)> {
-        let board = self.boards.last_mut()?;
-        let last = board.pop();
-        if board.is_empty() {
-            self.boards.pop();
-        }
-        last
+        Some(index)
     }
 
     pub(crate) fn get_mut(&mut self, key: &K) -> Option<&mut V> {
-        let (nth, Ok(place)) = self.place(key) else { return None };
-        Some(&mut self.boards[nth][place].1)
+        self.find(key).map(|index| &mut self.entries[index].1)
+    }
+
+    pub(crate) fn get_or_insert(&mut self, key: K, value: V) -> &mut V {
+        let index = self.find(&key).unwrap_or_else(|| self.push(key, value));
+        &mut self.entries[index].1
+    }
+
+    /// Returns the key's previous value.
+    pub(crate) fn insert(&mut self, key: K, value: V) -> Option<V> {
+        if let Some(old) = self.get_mut(&key) {
+            return Some(std::mem::replace(old, value));
+        }
+        self.push(key, value);
+        None
+    }
+
+    fn push(&mut self, key: K, value: V) -> usize {
+        let index = self.entries.len();
+        if index * 2 >= self.buckets.len() {
+            self.rebuild();
+        }
+        self.entries.push((key, value));
+        self.link(index);
+        index
+    }
+
+    fn link(&mut self, index: usize) {
+        let bucket = self.bucket(&self.entries[index].0);
+        self.next.push(std::mem::replace(&mut self.buckets[bucket], index));
+    }
+
+    #[cold]
+    fn rebuild(&mut self) {
+        self.buckets = vec![END; (self.entries.len().max(2) * 4).next_power_of_two()];
+        self.next.clear();
+        (0..self.entries.len()).for_each(|index| self.link(index));
+    }
+
+    /// Makes the link that leads to the entry `index` lead to `to` instead.
+    fn redirect(&mut self, index: usize, to: usize) {
+        let bucket = self.bucket(&self.entries[index].0);
+        let mut link = &mut self.buckets[bucket];
+        while *link != index {
+            let at = *link;
+            link = &mut self.next[at];
+        }
+        *link = to;
+    }
+
+    fn take(&mut self, index: usize) -> (K, V) {
+        self.redirect(index, self.next[index]);
+        let last = self.entries.len() - 1;
+        if index != last {
+            self.redirect(last, index);
+        }
+        self.next.swap_remove(index);
+        self.entries.swap_remove(index)
+    }
+
+    pub(crate) fn remove(&mut self, key: &K) -> Option<V> {
+        self.find(key).map(|index| self.take(index).1)
+    }
+
+    /// Removes the last entry.
+    #[inline(never)]
+    pub(crate) fn pop(&mut self) -> Option<(K, V)> {
+        self.entries.len().checked_sub(1).map(|index| self.take(index))
+    }
+
+    pub(crate) fn retain(&mut self, keep: impl Fn(&K) -> bool) {
+        self.entries.retain(|(key, _)| keep(key));
+        if self.entries.len() < self.next.len() {
+            self.rebuild();
+        }
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &(K, V)> {
-        self.boards.iter().flatten()
+        self.entries.iter()
     }
 
     pub(crate) fn clear(&mut self) {
-        self.boards.clear();
+        *self = DenseMap::default();
+    }
+}
+
+/// Fibonacci hashing, one word at a time.
+struct Multiply(u64);
+
+impl Hasher for Multiply {
+    #[inline(always)]
+    fn write(&mut self, bytes: &[u8]) {
+        for chunk in bytes.chunks(8) {
+            let mut word = [0; 8];
+            word[..chunk.len()].copy_from_slice(chunk);
+            self.0 = (self.0 ^ u64::from_le_bytes(word)).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+        }
+    }
+
+    #[inline(always)]
+    fn finish(&self) -> u64 {
+        self.0.swap_bytes()
     }
 }
 
@@ -89,22 +153,28 @@ mod tests {
     use super::*;
 
     proptest! {
-        /// It holds what a tree would hold.
         #[test]
-        fn a_shelf_is_a_sorted_map(moves in proptest::collection::vec((0u16..400, 0u8..3), 0..1_500)) {
-            let (mut shelf, mut model) = (Shelf::default(), BTreeMap::new());
+        fn it_holds_what_a_tree_holds(moves in proptest::collection::vec((0u16..400, 0u8..20), 0..1_500)) {
+            let (mut map, mut model) = (DenseMap::default(), BTreeMap::new());
             for (nth, (key, what)) in moves.into_iter().enumerate() {
-                if what > 0 {
-                    prop_assert_eq!(shelf.insert(key, nth), model.insert(key, nth));
-                } else {
-                    prop_assert_eq!(shelf.remove(&key), model.remove(&key));
+                match what {
+                    0 => {
+                        map.retain(|other| other / 4 != key / 4);
+                        model.retain(|other, _| other / 4 != key / 4);
+                    }
+                    1 => match map.pop() {
+                        Some((key, value)) => prop_assert_eq!(model.remove(&key), Some(value)),
+                        None => prop_assert!(model.is_empty()),
+                    },
+                    2 => prop_assert_eq!(map.get_or_insert(key, nth), model.entry(key).or_insert(nth)),
+                    3..9 => prop_assert_eq!(map.remove(&key), model.remove(&key)),
+                    _ => prop_assert_eq!(map.insert(key, nth), model.insert(key, nth)),
                 }
-                prop_assert_eq!(shelf.get_mut(&key), model.get_mut(&key));
+                prop_assert_eq!(map.get_mut(&key), model.get_mut(&key));
             }
-            prop_assert!(shelf.iter().map(|(key, value)| (key, value)).eq(model.iter()));
-            prop_assert!(shelf.boards.iter().all(|board| (1..=MOST).contains(&board.len())));
-            shelf.clear();
-            prop_assert_eq!(shelf.iter().count(), 0);
+            prop_assert_eq!(map.iter().copied().collect::<BTreeMap<_, _>>(), model);
+            map.clear();
+            prop_assert_eq!(map.iter().count(), 0);
         }
     }
 }

@@ -253,8 +253,7 @@ impl<P: Protocol> Simulation<'_, P> {
         }
         let world = &mut self.world;
         // What is cut off never reaches the network that might copy it.
-        let cut = world.network.is_cut(from, to);
-        if world.by_hand || cut || !world.network.duplicates(at) {
+        if world.by_hand || !world.network.duplicates(at) || world.network.is_cut(from, to) {
             self.put_under_way(at, drawn, body);
             return;
         }

@@ -1,11 +1,12 @@
 //! The timers that a node has set.
 
 use std::cmp::Ordering;
+use std::hash::Hash;
 
 use rehearsal_core::sort::CompactSort;
 
+use super::dense_map::DenseMap;
 use super::queue::Handle;
-use super::shelf::Shelf;
 use crate::time::LocalTime;
 
 /// A timer that is set: its place among the scheduled events and its instant on the node's clock.
@@ -23,7 +24,7 @@ pub(crate) struct Armed {
 const FEW: usize = 12;
 
 /// The timers of a node by name. One lies with the node itself, for a look elsewhere takes as long as the
-/// rest of the step; a few others are in a list, many on a shelf.
+/// rest of the step; a few others are in a list, many in a map.
 #[derive(Debug)]
 pub(crate) struct Timers<T> {
     /// Any of them; nothing where none is set.
@@ -35,7 +36,7 @@ pub(crate) struct Timers<T> {
 enum Others<T> {
     /// In no order.
     Few(Vec<(T, Armed)>),
-    Many(Shelf<T, Armed>),
+    Many(Box<DenseMap<T, Armed>>),
 }
 
 impl<T> Default for Timers<T> {
@@ -44,7 +45,7 @@ impl<T> Default for Timers<T> {
     }
 }
 
-impl<T: Copy + Ord> Timers<T> {
+impl<T: Copy + Ord + Hash> Timers<T> {
     /// Sets a timer; gives back where it was scheduled before.
     #[inline(always)]
     pub(crate) fn set(&mut self, timer: T, armed: Armed) -> Option<Handle> {
@@ -84,7 +85,7 @@ impl<T: Copy + Ord> Timers<T> {
         let mut all = self.near.as_slice().to_vec();
         match &self.others {
             Others::Few(list) => all.extend_from_slice(list),
-            Others::Many(shelf) => shelf.iter().for_each(|timer| all.push(*timer)),
+            Others::Many(map) => map.iter().for_each(|timer| all.push(*timer)),
         }
         all.compact_sort_by(compare);
         all.iter().map(|(timer, _)| *timer).collect()
@@ -101,7 +102,7 @@ impl<T: Copy + Ord> Timers<T> {
 
 type Compare<T> = fn(&T, &T) -> Ordering;
 
-impl<T: Copy + Ord> Others<T> {
+impl<T: Copy + Ord + Hash> Others<T> {
     #[inline(never)]
     fn set(&mut self, timer: T, armed: Armed) -> Option<Handle> {
         if let Others::Few(list) = self {
@@ -112,14 +113,14 @@ impl<T: Copy + Ord> Others<T> {
                 list.push((timer, armed));
                 return None;
             }
-            let mut shelf = Shelf::default();
+            let mut map = DenseMap::default();
             for (timer, armed) in list.drain(..) {
-                shelf.insert(timer, armed);
+                map.insert(timer, armed);
             }
-            *self = Others::Many(shelf);
+            *self = Others::Many(Box::new(map));
         }
-        let Others::Many(shelf) = self else { unreachable!("the list has become a shelf") };
-        shelf.insert(timer, armed)?.scheduled
+        let Others::Many(map) = self else { unreachable!("the list has become a map") };
+        map.insert(timer, armed)?.scheduled
     }
 
     #[inline(never)]
@@ -129,7 +130,7 @@ impl<T: Copy + Ord> Others<T> {
                 let place = list.iter().position(|(name, _)| *name == timer)?;
                 Some(list.swap_remove(place).1)
             }
-            Others::Many(shelf) => shelf.remove(&timer),
+            Others::Many(map) => map.remove(&timer),
         }
     }
 
@@ -138,7 +139,7 @@ impl<T: Copy + Ord> Others<T> {
     fn any(&mut self) -> Option<(T, Armed)> {
         match self {
             Others::Few(list) => list.pop(),
-            Others::Many(shelf) => shelf.pop(),
+            Others::Many(map) => map.pop(),
         }
     }
 
@@ -147,7 +148,7 @@ impl<T: Copy + Ord> Others<T> {
             Others::Few(list) => {
                 list.iter_mut().find(|(name, _)| *name == timer).map(|(_, armed)| armed)
             }
-            Others::Many(shelf) => shelf.get_mut(&timer),
+            Others::Many(map) => map.get_mut(&timer),
         }
     }
 }

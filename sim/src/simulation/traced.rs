@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use super::dense_map::DenseMap;
 use super::observed::Recorder;
-use super::shelf::Shelf;
 use super::{Occasion, Simulation};
 use crate::effects::{Effect, Recorded};
 use crate::protocol::{NodeId, Protocol};
@@ -14,7 +14,7 @@ use crate::view::{Sketch, View};
 /// See above. Numbers are those of rows.
 pub(super) struct Traced<P: Protocol> {
     /// By node and timer, the step that set it last.
-    armed: Vec<Shelf<P::Timer, Option<u64>>>,
+    armed: Vec<DenseMap<P::Timer, Option<u64>>>,
     /// By node, the rows of the inputs in its inbox.
     inboxes: BTreeMap<NodeId, VecDeque<Option<u64>>>,
     /// By node, what it showed after its latest step.
@@ -28,7 +28,7 @@ pub(super) struct Traced<P: Protocol> {
 impl<P: Protocol> Traced<P> {
     pub(super) fn new(nodes: usize) -> Traced<P> {
         Traced {
-            armed: (0..nodes).map(|_| Shelf::default()).collect(),
+            armed: (0..nodes).map(|_| DenseMap::default()).collect(),
             inboxes: BTreeMap::new(),
             shown: vec![Sketch::default(); nodes],
             view: View::sketch(),

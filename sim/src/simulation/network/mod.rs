@@ -34,6 +34,7 @@ use weather::Weather;
 use wire::Wire;
 
 use super::Compiled;
+use super::dense_map::DenseMap;
 use super::links::Counters;
 use crate::law::Sampler;
 use crate::plan::{Burst, Order};
@@ -82,12 +83,12 @@ pub(crate) struct Network {
     /// Messages sent so far.
     sent: Counters,
     /// The latest arrival, for links that keep order; made at first use.
-    latest: BTreeMap<Line, SimTime>,
+    latest: DenseMap<Line, SimTime>,
     /// Whether any fault changes the network now.
     is_faulty: bool,
     weather: Weather,
     /// The links that are in a burst of losses, their own or that of a fault.
-    bursts: BTreeMap<(Option<usize>, Line), bool>,
+    bursts: DenseMap<(Option<usize>, Line), bool>,
     /// Wires that were used, in the order of their first use.
     wires: Vec<(Line, Wire)>,
     wire_of: BTreeMap<Line, u32>,
@@ -110,10 +111,10 @@ impl Network {
             laws,
             ahead: vec![Drawn::default(); sent.cells()],
             sent,
-            latest: BTreeMap::new(),
+            latest: DenseMap::default(),
             is_faulty: false,
             weather: Weather::default(),
-            bursts: BTreeMap::new(),
+            bursts: DenseMap::default(),
             wires: Vec::new(),
             wire_of: BTreeMap::new(),
             detours: None,
@@ -191,18 +192,18 @@ impl Network {
     }
 
     /// What becomes of a copy between two nodes when it leaves, once it has been sent.
+    #[inline(always)]
     fn over_link(&mut self, now: SimTime, at: Address, drawn: Drawn) -> Fate {
-        let laws = self.laws.clone();
-        let law = laws.of(at);
+        let &laws::LinkLaw { burst, loss, order, corrupt, .. } = self.laws.of(at);
         let line = Line::between(at);
-        let bursts = self.burst_loses(law.burst, at, at, line);
-        if law.loss.hits(drawn.loss) || self.lost_by_fault(at) || bursts {
+        let bursts = self.burst_loses(burst, at, at, line);
+        if loss.hits(drawn.loss) || self.lost_by_fault(at) || bursts {
             return Fate::Lost;
         }
-        let stand_in = self.weather.latency(at);
-        let latency = stand_in.unwrap_or(&law.latency).draw(drawn.delay);
-        let arrival = self.in_order(law.order, line, now.after(Span(latency)));
-        if self.corrupts(law.corrupt, at) || self.corrupted_by_fault(at) {
+        let latency =
+            self.weather.latency(at).unwrap_or_else(|| &self.laws.of(at).latency).draw(drawn.delay);
+        let arrival = self.in_order(order, line, now.after(Span(latency)));
+        if self.corrupts(corrupt, at) || self.corrupted_by_fault(at) {
             return Fate::Spoils(arrival);
         }
         Fate::Arrives(arrival)
@@ -214,7 +215,7 @@ impl Network {
         if order == Order::Reordering {
             return arrival;
         }
-        let latest = self.latest.entry(line).or_default();
+        let latest = self.latest.get_or_insert(line, arrival);
         *latest = arrival.max(*latest);
         *latest
     }
@@ -267,7 +268,7 @@ impl Network {
         line: Line,
     ) -> bool {
         let [changes, loses] = self.draw(purpose, at);
-        let within = self.bursts.entry((fault, line)).or_default();
+        let within = self.bursts.get_or_insert((fault, line), false);
         *within = match *within {
             true => !burst.ends.hits(changes),
             false => burst.begins.hits(changes),
@@ -301,7 +302,7 @@ impl Network {
     /// Ends what a fault began.
     pub(crate) fn heal(&mut self, fault: usize) {
         self.weather.end(fault);
-        self.bursts.retain(|(of, _), _| *of != Some(fault));
+        self.bursts.retain(|(of, _)| *of != Some(fault));
         self.weather_changes();
     }
 

@@ -10,7 +10,7 @@ use crate::random::KeyedPurpose;
 use crate::time::{SimTime, Span};
 
 /// One link in one direction: between two nodes, or between two places.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct Line(u64);
 
 impl Line {
