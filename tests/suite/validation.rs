@@ -4,7 +4,7 @@ use std::process::Command;
 
 use rehearsal::protocols::catalog::CATALOG;
 use rehearsal::scenarios::library;
-use rehearsal::scenarios::validation::{Formula, Rule, load};
+use rehearsal::scenarios::validation::{Formula, Rule, find, load};
 use rehearsal::sim::random::{Purpose, Seed, Stream};
 use rehearsal::trials;
 
@@ -36,10 +36,8 @@ fn every_check_declares_a_wrong_setting_and_justifies_wide_bands() {
         let name = bundled.name;
         let file =
             load(name, &[], CATALOG, trials::ALL).unwrap_or_else(|report| panic!("{report}"));
-        assert!(
-            file.check.name.starts_with(&format!("{}-", file.check.id.to_lowercase())),
-            "{name}"
-        );
+        assert!(name.contains(&format!("/{}-", file.check.id.to_lowercase())), "{name}");
+        assert!(find(&file.check.id).contains(&name.to_owned()), "{name}");
         assert!(file.wrong.is_some(), "{name} needs a [wrong] table");
         for expect in file.check.points.iter().flat_map(|point| &point.expects) {
             if let Rule::Near { value, band, .. } = expect.rule
@@ -58,6 +56,14 @@ fn every_check_declares_a_wrong_setting_and_justifies_wide_bands() {
 
 fn evaluate(text: &str) -> Option<f64> {
     Formula::parse(text).unwrap().value(&|_| None)
+}
+
+#[test]
+fn an_identifier_can_be_qualified_by_its_topic() {
+    assert_eq!(find("L6").len(), 2);
+    assert_eq!(find("hashing/L6"), ["validation/hashing/l6-two-choices.expect"]);
+    assert_eq!(find("K1"), find("kernel/k1"));
+    assert_eq!(find("raft/L6"), [""; 0]);
 }
 
 #[test]

@@ -120,20 +120,24 @@ pub enum Subject {
     Trial(Attempt),
 }
 
-/// Finds check files by topic, identifier, name (`raft/r2-split-vote`) or path.
+/// Finds check files by topic, identifier (`R2` or `raft/R2`), name (`raft/r2-split-vote`) or path.
+/// A check that declares its identifier with its topic is not found by the bare identifier.
 pub fn find(name: &str) -> Vec<String> {
     if name.ends_with(".toml") {
         return vec![name.to_owned()];
     }
-    let is_meant = |known: &str| {
+    let is_meant = |check: &&crate::library::Bundled| {
+        let known = check.name.strip_prefix("validation/").unwrap_or_default();
         let (topic, file) = known.split_once('/').unwrap_or_default();
         let file = file.strip_suffix(".expect").unwrap_or(file);
-        let number = file.split('-').next().unwrap_or_default();
-        name == topic || name.eq_ignore_ascii_case(number) || name == format!("{topic}/{file}")
+        let id = file.split('-').next().unwrap_or_default();
+        let needs_topic = check.text.contains(&format!("check = \"{topic}/"));
+        name == topic
+            || name == format!("{topic}/{file}")
+            || name.eq_ignore_ascii_case(&format!("{topic}/{id}"))
+            || name.eq_ignore_ascii_case(id) && !needs_topic
     };
-    let all = crate::library::CHECKS.iter().map(|check| check.name);
-    let meant = all.filter(|known| known.strip_prefix("validation/").is_some_and(is_meant));
-    meant.map(str::to_owned).collect()
+    crate::library::CHECKS.iter().filter(is_meant).map(|check| check.name.to_owned()).collect()
 }
 
 /// Reads a check file and loads its scenario or trial at every point.
