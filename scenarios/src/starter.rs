@@ -22,8 +22,12 @@ pub fn starter(entry: &Entry) -> String {
     cluster(&mut text, entry);
     let root = schema(&[*entry]);
     let section = follow(&root, &root["properties"][entry.name]);
-    table(&mut text, &root, section, &(entry.config_default)(), entry.name);
-    own_version(&mut text, section, entry);
+    if let Some(settings) = entry.starter_settings() {
+        text.push_str(settings);
+    } else {
+        table(&mut text, &root, section, &(entry.config_default)(), entry.name);
+        own_version(&mut text, section, entry);
+    }
     text.push_str(
         "\n[network]\n\
          latency = { lognormal = { median = \"1ms\", p99 = \"8ms\" } }\n",
@@ -48,7 +52,7 @@ pub fn starter(entry: &Entry) -> String {
 
 fn cluster(text: &mut String, entry: &Entry) {
     text.push_str("\n[cluster]\n");
-    for (at, role) in (entry.roles)().iter().enumerate() {
+    for (at, role) in (entry.roles)().iter().enumerate().skip(entry.has_node_groups().into()) {
         let prefix = if at == 0 { "n" } else { role.singular };
         let line = format!(
             "{} = {}",

@@ -1,5 +1,7 @@
 //! Catalog entries: type-erased protocols.
 
+mod layout;
+
 use std::sync::Arc;
 
 use serde::de::DeserializeOwned;
@@ -249,6 +251,9 @@ fn vary<C: Config>(config: &ErasedConfig, rng: &mut Stream, round_trip: Span, co
 
 #[inline(never)]
 fn configure<C: Config>(table: &Value) -> Result<ErasedConfig, ConfigError> {
+    if let Some(layout) = layout::answer::<C>(table) {
+        return Ok(layout);
+    }
     match C::extension() {
         Some(extension) => (extension.configure)(table),
         None => Ok(ErasedConfig(Arc::new(parse::<C>(table)?))),

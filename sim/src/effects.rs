@@ -96,6 +96,11 @@ pub(crate) enum Told {
         most: u64,
     },
     Stage(&'static str),
+    /// A part of a slow request. The first part has the sum of all.
+    Part {
+        nanos: u64,
+        total: Option<u64>,
+    },
     /// Something lasts from now on, or is over.
     Band {
         name: &'static str,
@@ -316,6 +321,16 @@ impl<'a, P: Protocol> Effects<'a, P> {
     /// per activity, divided into stages. The last stage is its outcome.
     pub fn stage(&mut self, of: &Arc<str>, stage: &'static str) {
         self.record(Effect::Tell { of: of.clone(), told: Told::Stage(stage) }, false);
+    }
+
+    /// Reports where a request spent its time, as labelled parts in nanoseconds. The report shows
+    /// the request with the largest sum, so a node can skip those that are faster than an earlier one.
+    pub fn slow_request(&mut self, parts: &[(Arc<str>, u64)]) {
+        let mut total = Some(parts.iter().map(|part| part.1).fold(0, u64::saturating_add));
+        for (label, nanos) in parts {
+            let told = Told::Part { nanos: *nanos, total: total.take() };
+            self.record(Effect::Tell { of: label.clone(), told }, false);
+        }
     }
 
     fn record(&mut self, effect: Effect<P>, held: bool) {

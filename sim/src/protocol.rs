@@ -208,6 +208,18 @@ pub trait Config:
         Vec::new()
     }
 
+    /// Like [`Config::review`], for tables that the user names. Each diagnostic comes with the path
+    /// of the table that holds its key, such as `graph.web.calls[0]`.
+    fn review_nested(&self, _round_trip: Span) -> Vec<(String, Remark)> {
+        Vec::new()
+    }
+
+    /// Declares the nodes of the first role in these settings instead of in `[cluster]`.
+    const NODE_GROUPS: Option<fn(&Self) -> NodeGroups> = None;
+
+    /// The TOML tables that `rehearsal new` writes instead of listing every default.
+    const STARTER: Option<&'static str> = None;
+
     /// Validates the settings against the cluster size. `counts` holds the node count of each role,
     /// in the order of [`Role::ALL`].
     fn review_cluster(&self, _counts: &[u32]) -> Vec<Remark> {
@@ -237,6 +249,24 @@ pub trait Config:
     /// node count of the first role.
     fn vary_cluster(self, _dice: &mut Stream, _count: u32) -> Self {
         self
+    }
+}
+
+/// Named groups of nodes. The group `web` has the nodes `web1`, `web2`, ..., and faults can target
+/// the group or a node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct NodeGroups {
+    /// The setting whose keys are the groups' names.
+    pub table: &'static str,
+    /// The name and size of each group, in the order of the node IDs.
+    pub groups: Vec<(String, u32)>,
+}
+
+impl NodeGroups {
+    /// Creates the groups that the setting `table` declares.
+    pub fn new(table: &'static str, groups: Vec<(String, u32)>) -> NodeGroups {
+        NodeGroups { table, groups }
     }
 }
 

@@ -5,19 +5,21 @@ use rehearsal_sim::plan::{PlannedNode, Target};
 use rehearsal_sim::protocol::NodeId;
 use serde_json::Value;
 
-use super::topology;
+use super::{groups, topology};
 use crate::diagnose;
 use crate::read::Desk;
 use crate::tree::{Data, Path, Tree};
 use crate::values::Names;
 
 /// More nodes than this are a slip of the finger.
-const MOST_NODES: u64 = 10_000;
+pub(super) const MOST_NODES: u64 = 10_000;
 
 /// The nodes of a scenario.
 pub(crate) struct Cast {
     pub(crate) roles: Vec<RoleInfo>,
     pub(crate) nodes: Vec<PlannedNode>,
+    /// The groups that the protocol's settings declare within the first role.
+    pub(super) groups: Vec<(String, Vec<NodeId>)>,
     /// The ranks that nodes can have.
     ranks: &'static [&'static str],
 }
@@ -71,7 +73,11 @@ impl Cast {
             return None;
         }
         let nodes = named(&roles, &counts);
-        Some(Cast { roles, nodes, ranks: entry.ranks })
+        let mut cast = Cast { roles, nodes, groups: Vec::new(), ranks: entry.ranks };
+        if entry.has_node_groups() {
+            groups::declare(desk, entry, &mut cast)?;
+        }
+        Some(cast)
     }
 
     /// How many nodes there are of each role.
@@ -86,7 +92,9 @@ impl Cast {
     }
 
     pub(crate) fn node(&self, name: &str) -> Option<NodeId> {
-        self.ids().find(|id| self.name(*id) == name)
+        let is_grouped = |id: &NodeId| self.groups.iter().any(|(_, nodes)| nodes.contains(id));
+        let by_position = || groups::position(name).filter(is_grouped);
+        self.ids().find(|id| self.name(*id) == name).or_else(by_position)
     }
 
     fn ids(&self) -> impl Iterator<Item = NodeId> {
@@ -104,9 +112,11 @@ impl Cast {
 
     /// `n1..n5, client1..client4`.
     pub(crate) fn summary(&self) -> String {
-        let ranges: Vec<String> = (0..self.roles.len())
-            .filter_map(|role| {
-                let nodes = self.of_role(role);
+        let groups = self.groups.iter().map(|(_, nodes)| nodes.clone());
+        let roles = usize::from(!self.groups.is_empty())..self.roles.len();
+        let ranges: Vec<String> = groups
+            .chain(roles.map(|role| self.of_role(role)))
+            .filter_map(|nodes| {
                 let (first, last) = (self.name(*nodes.first()?), self.name(*nodes.last()?));
                 Some(if first == last { first.to_owned() } else { format!("{first}..{last}") })
             })
@@ -125,6 +135,7 @@ impl Cast {
         }
         let plurals = self.roles.iter().map(|role| role.plural);
         let names = self.nodes.iter().map(|node| node.name.as_str());
+        let names = self.groups.iter().map(|(name, _)| name.as_str()).chain(names);
         let ranks = self.ranks.iter().copied();
         let names = names.chain(plurals).chain(LOOKED_UP.map(|(name, _)| name)).chain(ranks);
         crate::suggest::nearest(name, names).map(str::to_owned)
@@ -142,8 +153,11 @@ impl Cast {
         self.named(name).is_none() && self.looked_up(name).is_none()
     }
 
-    /// The nodes of a node's name or a role's plural.
+    /// The nodes of a node's name, a group's name or a role's plural.
     fn named(&self, name: &str) -> Option<Vec<NodeId>> {
+        if let Some((_, nodes)) = self.groups.iter().find(|(group, _)| group == name) {
+            return Some(nodes.clone());
+        }
         let role = || self.roles.iter().position(|role| role.plural == name);
         self.node(name).map(|node| vec![node]).or_else(|| Some(self.of_role(role()?)))
     }

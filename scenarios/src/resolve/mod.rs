@@ -4,6 +4,7 @@ mod bounds;
 mod cast;
 mod expectations;
 mod faults;
+mod groups;
 mod network;
 mod nodes;
 mod pattern;
@@ -192,6 +193,9 @@ fn config(
             let site = tree.site.clone();
             desk.say(diagnose::remark(site, &remark));
         }
+    }
+    for (path, remark) in common.config.iter().flat_map(|config| common.review_nested(config)) {
+        desk.say(diagnose::remark(desk.site(&table.join(&path)), &remark));
     }
     if let Some(cast) = cast {
         versions::own(desk, catalog, cast, &common)?;

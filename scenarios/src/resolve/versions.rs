@@ -30,6 +30,16 @@ impl Common<'_> {
         remarks.extend(counts.into_iter().flat_map(|n| (self.entry.review_cluster)(config, &n)));
         remarks
     }
+
+    /// Diagnostics about nested tables, each with the path of its key in the protocol's table.
+    pub(super) fn review_nested(&self, config: &ErasedConfig) -> Vec<(Path, Remark)> {
+        let locate = |(table, remark): (String, Remark)| {
+            let [table, key] = [&table, remark.key].map(|key| Path::parse(key).unwrap_or_default());
+            (table.join(&key), remark)
+        };
+        let remarks = self.entry.review_nested(config, self.round_trip.unwrap_or_default());
+        remarks.into_iter().map(locate).collect()
+    }
 }
 
 /// Gives nodes the parameters that are their own: the protocol's table with `[node.n3.raft]` laid over
@@ -79,6 +89,10 @@ fn review(
     common: &Common<'_>,
     cast: &Cast,
 ) {
+    let known = common.review_nested(all);
+    for (path, remark) in common.review_nested(own).iter().filter(|one| !known.contains(one)) {
+        desk.say(diagnose::remark(desk.site(&at.join(path)), remark));
+    }
     let known = common.review(all, Some(cast));
     let mut remarks = (common.entry.review_beside)(own, all);
     remarks.extend(common.review(own, Some(cast)).into_iter().filter(|one| !known.contains(one)));

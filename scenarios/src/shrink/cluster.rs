@@ -13,7 +13,7 @@ const SEEDS: u64 = 6;
 /// Fewer nodes of each role, as few as still fail.
 pub(super) fn smaller(bench: &mut Bench<'_>) {
     let roles = (bench.entry.roles)();
-    for (number, role) in roles.iter().enumerate() {
+    for (number, role) in roles.iter().enumerate().skip(bench.entry.has_node_groups().into()) {
         let count = bench.best.plan.nodes.iter().filter(|node| node.role == number).count();
         let prefix = if number == 0 { "n" } else { role.singular };
         let least = usize::from(number == 0);

@@ -74,6 +74,9 @@ pub(super) fn generate(
 
 /// How many nodes of the first role there are.
 fn size(swarm: &Swarm, seed: u64, day: &mut Map<String, Value>) -> u32 {
+    if let Some(declared) = swarm.entry.node_groups(&swarm.config) {
+        return declared.groups.iter().map(|(_, count)| count).sum();
+    }
     let plural = (swarm.entry.roles)()[0].plural;
     let said = swarm.said("cluster", plural).and_then(|said| u32::try_from(said.as_u64()?).ok());
     let servers = said.unwrap_or_else(|| Dice::of(seed, SUBJECT_SIZE).of_these(&swarm.sizes));

@@ -16,6 +16,9 @@ pub enum Checked {
     Skipped,
     /// The invariant was tested and holds.
     Holds,
+    /// The invariant holds, and this metric is incremented. Use it for a permitted anomaly that no
+    /// single node can observe, such as a stale read.
+    Counted(&'static str),
     /// A violation, in one sentence. A [`NodeId`] formatted with `{:?}` is reported by name.
     Violated(String),
 }
@@ -71,7 +74,9 @@ pub struct Checks<P: Protocol>(Vec<Check<P>>);
 struct Check<P: Protocol> {
     info: PropertyInfo,
     evidence: Evidence,
+    reads_states: bool,
     is_violated: bool,
+    counted: Option<&'static str>,
     closure: Box<dyn Evaluate<P>>,
 }
 
@@ -119,7 +124,15 @@ impl<P: Protocol> Checks<P> {
             || self.infos().any(|other| other.name == name);
         assert!(!is_taken, "{} already has a property named `{name}`", P::NAME);
         let info = PropertyInfo { name, sentence, citation: "" };
-        self.0.push(Check { info, evidence: Evidence::new(0, unit), is_violated: false, closure });
+        let (evidence, reads_states) = (Evidence::new(0, unit), unit == "states");
+        self.0.push(Check {
+            info,
+            evidence,
+            reads_states,
+            is_violated: false,
+            counted: None,
+            closure,
+        });
         self
     }
 
@@ -129,6 +142,11 @@ impl<P: Protocol> Checks<P> {
             register(&mut checks);
         }
         checks
+    }
+
+    /// Whether any invariant is evaluated after every step.
+    pub(crate) fn reads_states(&self) -> bool {
+        self.0.iter().any(|check| check.reads_states)
     }
 
     pub(crate) fn clear(&mut self) {
@@ -141,6 +159,11 @@ impl<P: Protocol> Checks<P> {
 
     pub(crate) fn evidence(&self) -> impl Iterator<Item = (&'static str, Evidence)> {
         self.0.iter().map(|check| (check.info.name, check.evidence.clone()))
+    }
+
+    /// Takes the metrics that the last evaluation incremented.
+    pub(crate) fn take_counted(&mut self) -> impl Iterator<Item = &'static str> {
+        self.0.iter_mut().filter_map(|check| check.counted.take())
     }
 
     /// Evaluates the event invariants or, without an event, the state invariants. Returns the newly
@@ -159,6 +182,9 @@ impl<P: Protocol> Checks<P> {
                 Checked::Violated(format!("the invariant panicked: {text}"))
             });
             check.evidence.count += u64::from(checked != Checked::Skipped);
+            if let Checked::Counted(metric) = checked {
+                check.counted = Some(metric);
+            }
             if let Checked::Violated(message) = checked {
                 check.is_violated = true;
                 violations.push((check.info, message));

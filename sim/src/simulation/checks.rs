@@ -12,7 +12,7 @@ impl<P: Protocol> Simulation<'_, P> {
     /// Checks an event of a node or, without one, the cluster's state after the node's step.
     #[inline(always)]
     pub(super) fn run_checks(&mut self, node: NodeId, event: Option<&Note<'_, P::Event>>) {
-        if const { P::CHECKS.is_some() } {
+        if const { P::CHECKS.is_some() } && (event.is_some() || self.checks.reads_states()) {
             let cluster = ClusterState {
                 roles: &self.roles,
                 config: self.versions.common.config,
@@ -21,6 +21,7 @@ impl<P: Protocol> Simulation<'_, P> {
             for (property, message) in self.checks.evaluate(event, &cluster) {
                 report(&mut self.world, node, property, message);
             }
+            self.checks.take_counted().for_each(|metric| self.world.count(metric, 1));
         }
     }
 }

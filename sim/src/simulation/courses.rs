@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::slowest::Slowest;
 use crate::effects::Told;
 use crate::metrics::Histogram;
 use crate::record::{Course, Metrics, StageChange};
@@ -20,6 +21,7 @@ const PERCENTILES: [(u32, u64); 3] = [(50, 2), (95, 20), (99, 100)];
 #[derive(Debug)]
 pub(crate) struct Courses {
     width: u64,
+    slowest: Slowest,
     courses: Vec<Course>,
     stages: Vec<StageChange>,
     /// Up to where things with numbers have been done, by what they are, whose, and their line.
@@ -90,8 +92,8 @@ fn lane<'a>(lanes: &'a mut Vec<(String, Vec<u64>)>, of: &str) -> &'a mut Vec<u64
 impl Courses {
     /// Nothing yet, in buckets of this width.
     pub(crate) fn new(width: u64) -> Courses {
-        let (courses, stages, reached, spreads, levels) = Default::default();
-        Courses { width, courses, stages, reached, spreads, levels }
+        let (slowest, courses, stages, reached, spreads, levels) = Default::default();
+        Courses { width, slowest, courses, stages, reached, spreads, levels }
     }
 
     pub(crate) fn tell(&mut self, now: SimTime, of: &Arc<str>, told: Told) {
@@ -138,6 +140,7 @@ impl Courses {
                 samples(count, least, most)
                     .for_each(|(value, count)| bucket.record_many(value, count));
             }
+            Told::Part { nanos, total } => self.slowest.add(number, of, nanos, total),
             Told::Stage(stage) => self.stage(now, of, stage, None),
             Told::Band { name, begins } => self.stage(now, of, name, Some(begins)),
         }
@@ -184,6 +187,7 @@ impl Courses {
                 });
             }
         }
+        self.courses.extend(self.slowest.course(self.width));
         (self.courses, self.stages)
     }
 }

@@ -35,6 +35,7 @@ mod quirks;
 mod run;
 pub(crate) mod script;
 mod setup;
+mod slowest;
 mod station;
 mod steps;
 mod tally;

@@ -1,0 +1,64 @@
+//! Named groups of nodes that a protocol's settings declare, such as the replicas of a service.
+
+use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::plan::PlannedNode;
+use rehearsal_sim::protocol::NodeId;
+
+use super::cast::{Cast, MOST_NODES};
+use crate::diagnose;
+use crate::read::Desk;
+use crate::report::Finding;
+use crate::tree::{Path, Tree};
+
+/// Replaces the nodes of the first role with the declared groups.
+pub(super) fn declare(desk: &mut Desk<'_>, entry: &Entry, cast: &mut Cast) -> Option<()> {
+    let table = Path::of(entry.name);
+    let settings = desk.tree.at(&table).map_or_else(|| serde_json::json!({}), Tree::to_json);
+    // Errors in the settings are reported when the table itself is read.
+    let declared = entry.node_groups(&(entry.configure)(&settings).ok()?)?;
+    let table = table.key(declared.table);
+    cast.nodes.retain(|node| node.role != 0);
+    let mut total = 0_u32;
+    for (name, count) in declared.groups {
+        let site = desk.key_site(&table.key(&name));
+        let size = cast.nodes.len() as u64 + u64::from(count);
+        if size > MOST_NODES {
+            desk.say(diagnose::too_many_nodes(site, size, MOST_NODES));
+            return None;
+        }
+        let separator = if name.ends_with(|c: char| c.is_ascii_digit()) { "_" } else { "" };
+        let members: Vec<String> = (1..=count).map(|n| format!("{name}{separator}{n}")).collect();
+        let is_taken = |name: &&String| !cast.is_free(name) || position(name).is_some();
+        let problem = match members.iter().chain([&name]).find(is_taken) {
+            _ if !is_identifier(&name) => Some(format!("invalid name {name:?}")),
+            Some(taken) => Some(format!("the name `{taken}` is reserved or already in use")),
+            None => None,
+        };
+        if let Some(problem) = problem {
+            let help = "choose another name: a letter, then letters, digits, `_` or `-`";
+            desk.say(Finding::error(site, problem).help(help));
+            return None;
+        }
+        let at = total as usize;
+        cast.nodes.splice(at..at, members.into_iter().map(|name| PlannedNode::new(name, 0)));
+        cast.groups.push((name, (total..total + count).map(NodeId).collect()));
+        total += count;
+    }
+    let count = Path::of("cluster").key(cast.roles[0].plural);
+    if desk.tree.at(&count).is_some_and(|written| written.to_json() != total) {
+        let message = format!("`{count}` differs from the {total} that [{table}] declares");
+        desk.say(Finding::error(desk.site(&count), message).help("remove this setting"));
+        return None;
+    }
+    Some(())
+}
+
+/// The node that a name such as `n3` selects by position.
+pub(super) fn position(name: &str) -> Option<NodeId> {
+    name.strip_prefix('n')?.parse::<u32>().ok()?.checked_sub(1).map(NodeId)
+}
+
+fn is_identifier(name: &str) -> bool {
+    name.starts_with(char::is_alphabetic)
+        && name.chars().all(|c| c.is_alphanumeric() || c == '_' || c == '-')
+}
