@@ -14,7 +14,7 @@ use crate::law::Sampler;
 use crate::protocol::{NodeId, Protocol, ReplyOf};
 use crate::random::Stream;
 use crate::service::Outcome;
-use crate::time::{LocalTime, SpanRange};
+use crate::time::{LocalTime, Span, SpanRange};
 
 /// One effect of a step, in the order of the calls.
 #[derive(Debug)]
@@ -27,6 +27,9 @@ pub(crate) enum Effect<P: Protocol> {
         call: CallId,
         outcome: Outcome<ReplyOf<P>>,
     },
+    Connect(NodeId),
+    Close(NodeId),
+    Work(Span),
     Note(P::Event),
     Arm {
         timer: P::Timer,
@@ -191,6 +194,26 @@ impl<'a, P: Protocol> Effects<'a, P> {
     pub fn send_synced(&mut self, to: NodeId, body: P::Message) {
         self.assert_exists(to);
         self.record(Effect::Send { to, body }, true);
+    }
+    /// Opens a connection to `peer` ahead of the first send, which would open it otherwise. Does
+    /// nothing if there is one, or if connections are disabled.
+    pub fn connect(&mut self, peer: NodeId) {
+        self.assert_exists(peer);
+        self.record(Effect::Connect(peer), false);
+    }
+    /// Closes the connection to `peer`, if there is one, and discards what arrives on it later.
+    /// Messages already sent are still delivered, possibly after those of a newer connection,
+    /// unless the handshake is incomplete.
+    pub fn close(&mut self, peer: NodeId) {
+        self.assert_exists(peer);
+        self.record(Effect::Close(peer), false);
+    }
+    /// Occupies one of the node's cores for `span`. The step's later sends, replies, connects and
+    /// closes wait for the work, and a crash or exit discards them. Other effects apply at once.
+    pub fn work(&mut self, span: Span) {
+        if span > Span::ZERO {
+            self.record(Effect::Work(span), false);
+        }
     }
     /// Completes a call with a reply, [`Outcome::Failed`] or [`Outcome::Unknown`].
     pub fn reply(&mut self, call: CallId, outcome: impl Into<Outcome<ReplyOf<P>>>) {

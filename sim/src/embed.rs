@@ -15,6 +15,9 @@
 //!
 //! The disk belongs to the inner protocol: what the outer one wants to keep, it replicates. A node that
 //! has no part in the inner protocol gets a role in which it is never spoken to.
+//!
+//! Both protocols share the node's connections and cores. The outer one receives connection events,
+//! and can forward them with `fx.embed(|fx| inner.connection(peer, event, fx))`.
 
 use crate::bug::BugSet;
 use crate::effects::{Effect, Effects, Recorded};
@@ -174,6 +177,9 @@ where
             };
             Effect::Reply { call, outcome }
         }
+        Effect::Connect(peer) => Effect::Connect(peer),
+        Effect::Close(peer) => Effect::Close(peer),
+        Effect::Work(span) => Effect::Work(span),
         Effect::Note(event) => Effect::Note(event.into()),
         Effect::Arm { timer, after } => Effect::Arm { timer: Wraps::wrap(timer), after },
         Effect::Disarm(timer) => Effect::Disarm(Wraps::wrap(timer)),

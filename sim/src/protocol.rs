@@ -327,6 +327,9 @@ pub trait Protocol: Sized + Debug + 'static {
     /// Whether the protocol assumes a reliable transport such as TCP. If so, `rehearsal new`
     /// configures no message loss, and hosts refuse messages to crashed processes.
     const IS_CONNECTED: bool = false;
+    /// Whether messages travel over simulated TCP-like connections by default. A scenario overrides
+    /// this with `network.connections`.
+    const USES_CONNECTIONS: bool = false;
     /// The bugs that can be planted; [`crate::bug::NoBugs`] where there are none.
     type Bug: PlantedBug;
     /// The settings, available through [`Effects::config`].
@@ -350,9 +353,13 @@ pub trait Protocol: Sized + Debug + 'static {
     /// Handles one input atomically. Effects are applied after the method returns.
     fn step(&mut self, input: Input<Self>, fx: &mut Effects<'_, Self>);
 
+    /// Handles a change in the current connection to `peer`. Like any input, the event queues while
+    /// the node is paused or busy. It is never called if connections are disabled.
+    fn connection(&mut self, _peer: NodeId, _event: ConnectionEvent, _fx: &mut Effects<'_, Self>) {}
+
     /// Returns a timer that fires at once if a message from this node is dropped because the
     /// receiver is unreachable: it is partitioned, or it is down and does not refuse. `kind` and
-    /// `quote` are as in [`Input::Refused`]. Random loss and scripts fire no timer.
+    /// `quote` are as in [`Input::Refused`]. Random loss, connections and scripts fire no timer.
     ///
     /// This models a connect timeout where a message stands for a new connection, without the cost
     /// of handshake messages. A real node detects only silence, so use the timer to start the
@@ -419,6 +426,8 @@ pub enum Input<P: Protocol> {
     /// The destination host refused a message because its process is down. This occurs only on
     /// networks with `refuse`; otherwise the message is silently dropped. Notification is best
     /// effort: a sender that has crashed in the meantime does not receive it.
+    ///
+    /// With connections, it occurs for each message that was waiting for a refused handshake.
     Refused {
         /// The destination.
         to: NodeId,
@@ -453,6 +462,27 @@ impl<P: Protocol> Debug for Input<P> {
             Input::WriteFailed { lost } => write!(f, "{lost} writes failed"),
         }
     }
+}
+
+/// An input to [`Protocol::connection`]. After any event but `Established`, the connection is gone,
+/// its last messages may be lost, and the next send uses a new one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum ConnectionEvent {
+    /// The handshake completed. Both ends receive this event.
+    Established,
+    /// The peer's host is up, but its process is not. No message was delivered.
+    Refused,
+    /// The handshake did not complete in time. No message was delivered.
+    ConnectTimeout,
+    /// The peer's process died, or the peer has lost or replaced the connection.
+    Reset,
+    /// The peer closed the connection, and all its messages were delivered.
+    Closed,
+    /// This end closed the connection because it carried no message for the idle timeout.
+    IdleTimeout,
+    /// A message or a keepalive probe was not acknowledged in time.
+    TimedOut,
 }
 
 /// The arguments to [`Protocol::boot`].

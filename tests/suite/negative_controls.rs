@@ -6,7 +6,6 @@ use rehearsal::scenarios::library::{self, Bundled};
 use rehearsal::sim::catalog::WORLD_METRICS;
 use rehearsal::sim::plan::Expect;
 use rehearsal::sim::record::Judgement;
-use rehearsal::sim::simulation::Laws;
 
 use crate::support::{bundled, run_expecting};
 
@@ -59,7 +58,6 @@ pub(crate) fn check(scenario: &Bundled, points: &[Loaded], seeds: &[u64]) {
     // A swarm generates its own faults, so only a setting can make it fail.
     for loaded in points.iter().filter(|one| one.swarm.is_none() && has_faults(one)) {
         let mut control = loaded.clone();
-        control.plan.laws = Laws::default();
         control.plan.expectations.retain(|one| !requires_a_fault(&one.expect));
         if let Some(is_named) = named_faults(scenario) {
             assert_eq!(control.plan.faults.len(), is_named.len(), "{name}");

@@ -6,7 +6,6 @@ use rehearsal::protocols::catalog::CATALOG;
 use rehearsal::scenarios::{Loaded, Request, load, load_text};
 use rehearsal::sim::plan::{Plan, Watch};
 use rehearsal::sim::record::{Judgement, Record, RowKind};
-use rehearsal::sim::simulation::Laws;
 
 fn swarm(set: &[&str], bug: &[&str]) -> Loaded {
     let own = |list: &[&str]| list.iter().map(|one| (*one).to_owned()).collect::<Vec<String>>();
@@ -68,7 +67,6 @@ fn deleting_a_fault_moves_few_delays() {
         for left_out in 0..drawn.plan.faults.len() - 1 {
             let mut fewer = drawn.plan.clone();
             fewer.faults.remove(left_out);
-            fewer.laws = Laws::default();
             let part = delays(&run(&loaded, &fewer, seed, &Watch::TRACED));
             let both: Vec<(u64, u64)> =
                 whole.iter().filter_map(|(at, one)| Some((*one, *part.get(at)?))).collect();

@@ -48,3 +48,8 @@ pub(crate) fn exceeds_cluster(
     Finding::warning(site, format!("`{key}` covers {count} {role}, but the cluster has {nodes}"))
         .help(format!("the excess is ignored: remove it, or increase `cluster.{role}`"))
 }
+
+pub(crate) fn cores_out_of_range(site: Site, max: u32) -> Finding {
+    Finding::error(site, format!("`cores` must be between 1 and {max}"))
+        .help("use a number in this range, or remove the key for one core")
+}

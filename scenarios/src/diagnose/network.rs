@@ -1,5 +1,8 @@
 //! Messages about `[network]`, `[topology]` and their links.
 
+use rehearsal_sim::plan::Connections;
+use rehearsal_sim::time::Span;
+
 use crate::report::Finding;
 use crate::source::Site;
 use crate::suggest;
@@ -10,6 +13,17 @@ pub(crate) fn queue_without_bandwidth(site: Site, key: &str) -> Finding {
         format!("`{key}` requires `bandwidth`: a link with unlimited bandwidth has no queue"),
     )
     .help("add bandwidth = \"10Mbit/s\", or remove this key")
+}
+
+pub(crate) fn connection_timeout_too_short(site: Site, key: &str) -> Finding {
+    Finding::error(site, format!("`{key}` must be at least {}", Connections::MIN_TIMEOUT))
+        .help("use a longer duration, or remove the key to get the default")
+}
+
+pub(crate) fn retransmit_timeout_above_limit(site: Site, limit: Span) -> Finding {
+    let message =
+        format!("`retransmit_timeout` exceeds `max_retransmit_timeout`, which is {limit}");
+    Finding::error(site, message).help("lower it, or raise `max_retransmit_timeout`")
 }
 
 pub(crate) fn no_bandwidth(site: Site) -> Finding {

@@ -13,7 +13,8 @@ use crate::values::Names;
 pub(crate) struct Slow {
     /// Target nodes.
     pub(crate) nodes: Names,
-    /// Processing time of each input started during the fault. Replaces `processor.step`.
+    /// Processing time of each input started during the fault. Replaces `processor.step` and
+    /// `processor.cost`.
     pub(crate) step: Law,
 }
 

@@ -35,7 +35,7 @@ pub(crate) use network::{
     BurstTable, LinkTable, MAX_PLACES, NetworkTable, PlaceLinkTable, SharingName, TopologyTable,
 };
 pub(crate) use node::{NODE_KEYS, NodeTable};
-pub(crate) use processor::ProcessorTable;
+pub(crate) use processor::{MAX_CORES, ProcessorTable};
 pub(crate) use swarm::{Profiles, SwarmTable};
 pub(crate) use theory::TheoryTable;
 pub(crate) use workload::{
@@ -71,11 +71,11 @@ pub(crate) fn home_of(key: &str) -> Option<&'static str> {
         "title" | "protocol" | "duration" | "seed" | "heal" | "ends_on" | "extends" | "bug" => "",
         "servers" | "clients" => "[cluster]",
         "latency" | "loss" | "duplicate" | "order" | "corrupt" | "burst" | "bandwidth"
-        | "queue" | "sharing" | "refuse" => "[network]",
+        | "queue" | "sharing" | "refuse" | "connections" | "drop_in_flight" => "[network]",
         "places" | "groups" => "[topology]",
         "link" => "[network], as [[network.link]]",
         "in_flight" | "waiting" => "[limits]",
-        "step" | "cold_start" => "[processor]",
+        "step" | "cold_start" | "cores" => "[processor]",
         "offset" | "drift" => "[clock]",
         "sync_latency" | "survives" | "torn" | "capacity" | "damage" => "[disk]",
         "rate" | "arrivals" | "pattern" | "recorded" | "think" | "users" | "keys" | "hot"

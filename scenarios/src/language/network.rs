@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use rehearsal_sim::law::Law;
 use rehearsal_sim::plan::{Burst, Order, Sharing};
 use rehearsal_sim::random::Chance;
+use rehearsal_sim::time::Span;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -51,6 +52,34 @@ pub(crate) struct NetworkTable {
     /// host is down, the message is dropped silently (`dropped.down`).
     #[schemars(extend("default" = false))]
     pub(crate) refuse: Option<bool>,
+    /// Whether a partition also drops the messages that are in flight across it when it begins.
+    #[schemars(extend("default" = false))]
+    pub(crate) drop_in_flight: Option<bool>,
+    /// Whether messages travel over TCP-like connections, which deliver them in order and turn loss
+    /// into delay. Defaults to true if the protocol uses connections, or if `keepalive` or a
+    /// timeout is set in this table.
+    pub(crate) connections: Option<bool>,
+    /// Time limit of a connection handshake.
+    #[schemars(extend("default" = "3s", "x-range" = "1ms or more"))]
+    pub(crate) connect_timeout: Option<Span>,
+    /// Closes a connection that carries no message for this long. Disabled by default.
+    #[schemars(extend("x-range" = "1ms or more"))]
+    pub(crate) idle_timeout: Option<Span>,
+    /// Probes a peer that has been silent for this long, which detects half-open connections.
+    /// Disabled by default.
+    #[schemars(extend("x-range" = "1ms or more"))]
+    pub(crate) keepalive: Option<Span>,
+    /// Aborts a connection whose outstanding data gets no acknowledgement for this long, like
+    /// `TCP_USER_TIMEOUT`.
+    #[schemars(extend("default" = "30s", "x-range" = "1ms or more"))]
+    pub(crate) user_timeout: Option<Span>,
+    /// First retransmission timeout of a connection, in addition to the round-trip time. It doubles
+    /// after each failure.
+    #[schemars(extend("default" = "200ms", "x-range" = "1ms or more"))]
+    pub(crate) retransmit_timeout: Option<Span>,
+    /// Limit of the retransmission backoff.
+    #[schemars(extend("default" = "1s", "x-range" = "1ms or more"))]
+    pub(crate) max_retransmit_timeout: Option<Span>,
 }
 
 /// Two-state burst loss model (Gilbert 1960, Elliott 1963). A link can enter or leave a burst with

@@ -1,23 +1,32 @@
 //! `[processor]`.
 
+use std::collections::BTreeMap;
+
 use rehearsal_sim::law::Law;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-/// Processor model. Each node has one processor, which handles messages, timers and operations one
-/// at a time in arrival order. An idle processor starts on an input immediately, and the step takes
-/// effect when processing completes. Other inputs wait in the node's queue. A pause suspends
-/// processing; a crash discards the queue (`metric.inputs_lost`). Not simulated: multiple cores,
-/// priorities and preemption.
+pub(crate) const MAX_CORES: u32 = 1024;
+
+/// Processor model. Messages, timers and operations wait in one queue per node, and start in
+/// arrival order as soon as a core is free. The step takes effect when processing completes. A
+/// pause suspends processing; a crash discards the queue (`metric.inputs_lost`). Not simulated:
+/// priorities, preemption and lock contention.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ProcessorTable {
     /// Processing time per input. Defaults to zero.
     #[schemars(extend("x-range" = "0s or more"))]
     pub(crate) step: Option<Law>,
-    /// Queue capacity, excluding the input being processed. When the queue is full, messages are
-    /// dropped (`overflow`) and operations fail immediately. Timers and a node's messages to itself
-    /// are always queued. Unlimited by default.
+    /// Processing time by message type, as named by the protocol. Replaces `step` for that type.
+    #[schemars(extend("examples" = [{ "AppendEntries": "50us" }]))]
+    pub(crate) cost: Option<BTreeMap<String, Law>>,
+    /// Number of inputs that a node processes at the same time.
+    #[schemars(range(min = 1, max = MAX_CORES), extend("default" = 1))]
+    pub(crate) cores: Option<u32>,
+    /// Queue capacity, excluding the inputs being processed. When the queue is full, messages are
+    /// dropped (`overflow`) and operations fail immediately. Timers, a node's messages to itself
+    /// and messages on connections are always queued. Unlimited by default.
     pub(crate) queue: Option<u32>,
     /// Startup delay of a restarted process, during which it is still down. It does not apply at
     /// the start of the run. Defaults to zero.

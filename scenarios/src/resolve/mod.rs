@@ -19,7 +19,7 @@ use std::collections::BTreeSet;
 
 use rehearsal_sim::bug::BugInfo;
 use rehearsal_sim::catalog::Entry;
-use rehearsal_sim::plan::{ErasedConfig, Plan};
+use rehearsal_sim::plan::{ErasedConfig, Plan, Settings};
 use rehearsal_sim::simulation::Laws;
 use rehearsal_sim::time::{SimTime, Span};
 
@@ -44,12 +44,13 @@ pub(crate) fn plan<'c>(
     let entry = entry(desk, catalog);
     let duration = top.as_ref().and_then(|top| duration(desk, top.duration));
     let mut cast = entry.and_then(|entry| Cast::read(desk, entry));
-    let common = nodes::common(desk);
+    let mut settings = Settings::default();
+    let common = nodes::common(desk, entry, &mut settings);
     let own = entry.zip(cast.as_mut()).and_then(|(entry, cast)| {
         let tables: Vec<&str> = catalog.iter().map(|entry| entry.name).collect();
-        nodes::own(desk, entry, &tables, cast, common.as_ref())
+        nodes::own(desk, entry, &tables, cast, common.as_ref(), &mut settings)
     });
-    let network = network::network(desk, entry, cast.as_ref());
+    let network = network::network(desk, entry, cast.as_ref(), &mut settings);
     let supervisor = world::supervisor(desk);
     let limits = world::limits(desk);
     let workload = workload::workload(desk, entry, cast.as_ref(), duration);
@@ -78,7 +79,7 @@ pub(crate) fn plan<'c>(
         .and_then(|(entry, top)| bugs(desk, entry, top.bug.as_ref(), &Path::of("bug")));
     let (top, entry, common) = (top?, entry?, common?);
     own?;
-    let plan = Plan {
+    let mut plan = Plan {
         scenario: scenario.to_owned(),
         title: top.title.unwrap_or_else(|| scenario.to_owned()),
         seed: top.seed.unwrap_or(1),
@@ -102,6 +103,7 @@ pub(crate) fn plan<'c>(
         bugs: bugs?,
         laws: Laws::default(),
     };
+    *plan.settings_mut() = settings;
     Some((plan, entry))
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::law::Law;
-use rehearsal_sim::plan::{LinkRule, Network, Order, Sharing, Wire};
+use rehearsal_sim::plan::{Connections, LinkRule, Network, Order, Settings, Sharing, Wire};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::random::Chance;
 use rehearsal_sim::time::Span;
@@ -23,6 +23,7 @@ pub(super) fn network(
     desk: &mut Desk<'_>,
     entry: Option<&Entry>,
     cast: Option<&Cast>,
+    settings: &mut Settings,
 ) -> Option<Network> {
     let path = Path::of("network");
     let elsewhere = BTreeSet::from(["link".to_owned()]);
@@ -31,6 +32,8 @@ pub(super) fn network(
     let links = links(desk, entry.zip(cast), &path.key("link"), is_wired);
     let topology = topology::topology(desk, cast);
     let table = table?;
+    settings.drop_in_flight = table.drop_in_flight.unwrap_or(false);
+    settings.connections = connections(desk, &path, &table);
     let wire = wire(desk, &path, (table.bandwidth, table.queue, table.sharing));
     Some(Network {
         latency: law(desk, &path.key("latency"), table.latency)
@@ -45,6 +48,39 @@ pub(super) fn network(
         topology: topology?,
         refuse: table.refuse.unwrap_or(false),
     })
+}
+
+fn connections(desk: &mut Desk<'_>, at: &Path, table: &NetworkTable) -> Connections {
+    let mut settings = Connections::default();
+    settings.enabled = table.connections;
+    let mut read = |key: &str, value: Option<Span>| {
+        if value? < Connections::MIN_TIMEOUT {
+            desk.say(diagnose::connection_timeout_too_short(desk.site(&at.key(key)), key));
+            return None;
+        }
+        settings.enabled.get_or_insert(true);
+        value
+    };
+    settings.idle_timeout = read("idle_timeout", table.idle_timeout);
+    settings.keepalive = read("keepalive", table.keepalive);
+    for (key, value, setting) in [
+        ("connect_timeout", table.connect_timeout, &mut settings.connect_timeout),
+        ("user_timeout", table.user_timeout, &mut settings.user_timeout),
+        ("retransmit_timeout", table.retransmit_timeout, &mut settings.retransmit_timeout),
+        (
+            "max_retransmit_timeout",
+            table.max_retransmit_timeout,
+            &mut settings.max_retransmit_timeout,
+        ),
+    ] {
+        *setting = read(key, value).unwrap_or(*setting);
+    }
+    let limit = settings.max_retransmit_timeout;
+    if table.retransmit_timeout.is_some_and(|first| first > limit) {
+        let site = desk.site(&at.key("retransmit_timeout"));
+        desk.say(diagnose::retransmit_timeout_above_limit(site, limit));
+    }
+    settings
 }
 
 /// The three keys of a wire; `Some(None)` where there is none.

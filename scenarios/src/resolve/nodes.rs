@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::law::Law;
-use rehearsal_sim::plan::{Clock, Damage, Disk, Processor};
+use rehearsal_sim::plan::{Clock, Cpu, Damage, Disk, Processor, Settings};
 use rehearsal_sim::time::Span;
 
 use super::bugs;
 use super::cast::Cast;
 use super::world::law;
 use crate::diagnose;
-use crate::language::{ClockTable, DiskTable, NODE_KEYS, NodeTable, ProcessorTable};
+use crate::language::{ClockTable, DiskTable, MAX_CORES, NODE_KEYS, NodeTable, ProcessorTable};
 use crate::read::Desk;
 use crate::tree::{Path, Tree};
 
@@ -22,7 +22,11 @@ pub(super) struct Common {
     pub(super) disk: Disk,
 }
 
-pub(super) fn common(desk: &mut Desk<'_>) -> Option<Common> {
+pub(super) fn common(
+    desk: &mut Desk<'_>,
+    entry: Option<&Entry>,
+    settings: &mut Settings,
+) -> Option<Common> {
     let at = Path::of;
     let tables = (
         desk.read::<ProcessorTable>(&at("processor")),
@@ -30,6 +34,9 @@ pub(super) fn common(desk: &mut Desk<'_>) -> Option<Common> {
         desk.read::<DiskTable>(&at("disk")),
     );
     let (processor, clock, disk) = tables;
+    if let (Some(table), Some(entry)) = (&processor, entry) {
+        settings.cpu = cpu(desk, entry, &at("processor"), table, Cpu::default());
+    }
     let Common { processor: instant, clock: right, disk: plain } = Common::default();
     Some(Common {
         processor: self::processor(desk, &at("processor"), processor?, &instant),
@@ -55,6 +62,7 @@ pub(super) fn own(
     tables: &[&str],
     cast: &mut Cast,
     common: Option<&Common>,
+    settings: &mut Settings,
 ) -> Option<()> {
     let wrong = Common::default(); // where it could not be read, there is no plan anyway
     let common = common.unwrap_or(&wrong);
@@ -83,6 +91,10 @@ pub(super) fn own(
         let bugs = table.bug.as_ref().map(|names| bugs(desk, entry, Some(names), &at.key("bug")));
         complete = complete.filter(|()| bugs != Some(None));
         let node = &mut cast.nodes[id.index()];
+        if let Some(table) = &table.processor {
+            let own = cpu(desk, entry, &at.key("processor"), table, settings.cpu.clone());
+            settings.node_cpus.insert(node.name.clone(), own);
+        }
         node.processor = table
             .processor
             .map(|table| processor(desk, &at.key("processor"), table, &common.processor));
@@ -113,6 +125,25 @@ fn processor(desk: &mut Desk<'_>, at: &Path, table: ProcessorTable, base: &Proce
         cold_start: law(desk, &at.key("cold_start"), table.cold_start)
             .or_else(|| base.cold_start.clone()),
     }
+}
+
+/// Applies a table's `cores` and `cost` to the inherited settings.
+fn cpu(desk: &mut Desk<'_>, entry: &Entry, at: &Path, table: &ProcessorTable, mut cpu: Cpu) -> Cpu {
+    match table.cores {
+        Some(cores @ 1..=MAX_CORES) => cpu.cores = cores,
+        Some(_) => desk.say(diagnose::cores_out_of_range(desk.site(&at.key("cores")), MAX_CORES)),
+        None => {}
+    }
+    for (name, cost) in table.cost.iter().flatten() {
+        let at = at.key("cost").key(name);
+        let kind = entry.messages.iter().position(|kind| kind == name);
+        if kind.is_none() {
+            let site = desk.key_site(&at);
+            desk.say(diagnose::unknown_occurrence(site, name, "message", entry.messages));
+        }
+        cpu.costs.extend(kind.zip(law(desk, &at, Some(cost.clone()))));
+    }
+    cpu
 }
 
 fn clock(table: &ClockTable, base: Clock) -> Clock {

@@ -6,14 +6,20 @@ use std::any::Any;
 use std::fmt;
 use std::sync::{Arc, OnceLock};
 
+use super::Settings;
+
 /// A plan's distributions as sampling tables, built by the first run and shared by all seeds. If the
-/// plan changes afterwards, the engine notices and builds new tables.
+/// plan changes afterwards, the engine notices and builds new tables. This type also stores
+/// [`Plan::settings`](super::Plan::settings), so replacing it resets them.
 #[derive(Clone, Default)]
-pub struct Laws(Arc<OnceLock<Arc<dyn Any + Send + Sync>>>);
+pub struct Laws {
+    cache: Arc<OnceLock<Arc<dyn Any + Send + Sync>>>,
+    pub(super) settings: Settings,
+}
 
 impl Laws {
     pub(crate) fn get_or_init<T: Any + Send + Sync>(&self, build: impl FnOnce() -> T) -> Arc<T> {
-        let cached = self.0.get_or_init(|| Arc::new(build())).clone();
+        let cached = self.cache.get_or_init(|| Arc::new(build())).clone();
         cached.downcast().expect("the engine caches one type")
     }
 }

@@ -12,6 +12,7 @@ mod network;
 mod node;
 mod pace;
 mod processor;
+mod settings;
 mod weather;
 mod workload;
 
@@ -27,6 +28,7 @@ pub use network::{Burst, LinkRule, Network, Order, Place, PlaceLink, Sharing, To
 pub use node::PlannedNode;
 pub use pace::{Curve, Frequency, Phase, Spread};
 pub use processor::Processor;
+pub use settings::{Connections, Cpu, Settings};
 pub use weather::{Change, Ends, Scope, Weather};
 pub use workload::{HotKeys, Load, SizeLaw, Workload};
 
@@ -81,6 +83,16 @@ pub struct Plan {
 }
 
 impl Plan {
+    /// The settings for connections and processing cost.
+    pub fn settings(&self) -> &Settings {
+        &self.laws.settings
+    }
+
+    /// Mutable access to [`Plan::settings`].
+    pub fn settings_mut(&mut self) -> &mut Settings {
+        &mut self.laws.settings
+    }
+
     /// How the disk of a node behaves.
     pub(crate) fn disk_of(&self, id: NodeId) -> &Disk {
         self.nodes[id.index()].disk.as_ref().unwrap_or(&self.disk)

@@ -1,12 +1,11 @@
-//! How long nodes work on what they are given.
+//! Processing time.
 
 use crate::law::Law;
 
-/// The processor of a node: one server that takes inputs in the order in which they came.
+/// A node's processor, which handles messages, timers and calls in arrival order.
 ///
-/// An input (a message, a timer that rings, a call) that finds the processor free is worked on at
-/// once; the step happens, with all its effects, when the work is done. What comes meanwhile waits.
-/// The default takes no time at all and turns nobody away.
+/// A step takes effect when its processing time has elapsed, and other inputs queue meanwhile. The
+/// default takes no time. [`Cpu`](super::Cpu) adds cores and per-message costs.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Processor {
     /// How long an input takes; `None` is no time at all, and nothing ever waits.

@@ -8,6 +8,7 @@ use super::clock::Clocks;
 use super::disk::Store;
 use super::event::Due;
 use super::network::Address;
+use super::processor::Cores;
 use super::queue::Handle;
 use super::workload::Wish;
 use super::world::World;
@@ -19,7 +20,7 @@ use crate::history::ToldHistory;
 use crate::invariant::Evidence;
 use crate::law::Sampler;
 use crate::plan::{Plan, Watch};
-use crate::protocol::{NodeId, Protocol, Standing};
+use crate::protocol::{ConnectionEvent, NodeId, Protocol, Standing};
 use crate::time::{SimTime, Span};
 use crate::view::View;
 use std::sync::Arc;
@@ -85,6 +86,8 @@ pub(super) trait Engine<'a> {
     fn hear_of_refusal(&mut self, at: Address, quote: u64);
     /// Arms the sender's timer, if it has one, for a message whose receiver is unreachable.
     fn report_unreachable(&mut self, at: Address, quote: u64);
+    /// Passes a connection event to a node.
+    fn connection_event(&mut self, id: NodeId, peer: NodeId, event: ConnectionEvent);
     /// An application calls an operation on a client node.
     fn call(&mut self, client: NodeId, user: Option<u32>, what: Wish);
 
@@ -92,6 +95,12 @@ pub(super) trait Engine<'a> {
     fn deliver_parcel(&mut self, at: SimTime, number: u32, address: Address, sent: SimTime);
     /// Discards the body of a message in flight, and returns its quote.
     fn forget_parcel(&mut self, number: u32) -> u64;
+    /// Delivers the message in a parcel now.
+    fn land_parcel(&mut self, number: u32);
+    /// The [`quote`](crate::protocol::Message::quote) of the message in a parcel.
+    fn quote_parcel(&self, number: u32) -> u64;
+    /// Cancels the arrival of a message, and returns its quote.
+    fn cancel_arrival(&mut self, handle: Handle) -> u64;
 
     /// On a stage: the messages in flight by number, in the order they were sent.
     fn parked(&self) -> Vec<(u32, Address)>;
@@ -120,8 +129,8 @@ pub(super) trait Engine<'a> {
     fn has_only_blind_writes(&self) -> bool;
     /// The history for others, if it was kept.
     fn tell_history(&self) -> Option<ToldHistory>;
-    /// When each copy was sent that is in the queue.
-    fn under_way(&self) -> Vec<SimTime>;
+    /// The scheduled arrivals of messages, with their addresses and send times.
+    fn under_way(&self) -> Vec<(Handle, Address, SimTime)>;
     /// What is left of a run whose books are closed.
     fn into_world(self: Box<Self>) -> World;
 }
@@ -158,12 +167,8 @@ pub(super) trait Actor {
     /// Its processor takes this law from now on, until the strike ends.
     fn slow_down(&mut self, strike: usize, law: Arc<Sampler>);
     fn speed_up(&mut self, strike: usize);
-    /// The work that is left to its processor; `None` when there is none.
-    fn work_left(&self) -> Option<Span>;
-    /// Its processor works, until the event of this handle.
-    fn works(&mut self, now: SimTime, ends: Handle);
-    /// Its processor stands still; gives back the event that does not come.
-    fn stops_working(&mut self, now: SimTime) -> Option<Handle>;
+    /// Its cores, if it has a processor.
+    fn cores(&mut self) -> Option<&mut Cores>;
     /// Closes the books of its disk and its processor at the end of a run.
     fn close(&mut self, name: &str, now: SimTime);
 }

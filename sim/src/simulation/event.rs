@@ -1,6 +1,7 @@
 //! What can come next.
 
 use super::network::Address;
+use super::transport::SocketId;
 use crate::protocol::{NodeId, Protocol};
 use crate::time::SimTime;
 
@@ -25,6 +26,10 @@ pub(crate) enum Due {
     Parcel(u32),
     /// A wire has sent a copy.
     Wire(u32),
+    /// A socket's retransmission timer fires.
+    Retransmit(SocketId),
+    /// A socket's connect, user, idle or keepalive timeout may have expired.
+    SocketTimeout(SocketId),
     /// The sender of a copy hears that it was turned away, if it is in the same incarnation, with what
     /// is quoted of the message.
     Refused(Address, u64, u64),
@@ -84,6 +89,8 @@ impl Due {
             Due::Refused(at, ..) => Some(at.from()),
             Due::Parcel(_)
             | Due::Wire(_)
+            | Due::Retransmit(_)
+            | Due::SocketTimeout(_)
             | Due::Arrival
             | Due::User(_)
             | Due::FaultBegins(_)
@@ -95,6 +102,7 @@ impl Due {
         match self {
             Due::Parcel(_) => "a message reaches a network hop",
             Due::Wire(_) => "a link has sent a message",
+            Due::Retransmit(_) | Due::SocketTimeout(_) => "a connection timer fires",
             Due::Refused(..) => "a message was refused",
             Due::Swizzle { .. } => "a clog begins or ends",
             Due::Synced(_) => "a sync ends",

@@ -44,6 +44,7 @@ mod tests;
 mod timers;
 mod trace;
 mod traced;
+mod transport;
 mod twins;
 mod typed;
 mod versions;
@@ -73,7 +74,7 @@ use crate::effects::Recorded;
 use crate::invariant::{Cluster, Invariant, Monitor};
 use crate::law::Sampler;
 use crate::plan::{self, Plan, PlannedFault, PlannedNode};
-use crate::protocol::{Kinds, NodeId, Protocol, RoleInfo};
+use crate::protocol::{ConnectionEvent, Kinds, NodeId, Protocol, RoleInfo};
 use crate::record::NodeInfo;
 use crate::time::{SimTime, Span};
 
@@ -110,6 +111,7 @@ struct Source {
     disk: plan::Disk,
     workload: Option<plan::Workload>,
     faults: Vec<PlannedFault>,
+    settings: plan::Settings,
 }
 
 impl Source {
@@ -123,6 +125,7 @@ impl Source {
             disk: plan.disk.clone(),
             workload: plan.workload.clone(),
             faults: plan.faults.clone(),
+            settings: plan.settings().clone(),
         }
     }
 
@@ -135,6 +138,7 @@ impl Source {
             && self.disk == plan.disk
             && self.workload == plan.workload
             && self.faults == plan.faults
+            && self.settings == *plan.settings()
     }
 }
 
@@ -201,6 +205,7 @@ enum Occasion {
     Timer(usize),
     Call(usize),
     Refusal(NodeId, usize),
+    Connection(NodeId, ConnectionEvent),
     WriteFailed,
 }
 

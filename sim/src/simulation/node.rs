@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::clock::Clocks;
 use super::disk::{Disk, Store};
 use super::engine::Actor;
-use super::processor::Processor;
+use super::processor::{Cores, Processor};
 use super::queue::Handle;
 use super::quirks::Quirks;
 use super::timers::Timers;
@@ -198,16 +198,8 @@ impl<P: Protocol> Actor for Node<P> {
         self.processor_mut().into_iter().for_each(|processor| processor.speed_up(strike));
     }
 
-    fn work_left(&self) -> Option<Span> {
-        self.processor()?.left()
-    }
-
-    fn works(&mut self, now: SimTime, ends: Handle) {
-        self.processor_mut().into_iter().for_each(|processor| processor.goes_on(now, ends));
-    }
-
-    fn stops_working(&mut self, now: SimTime) -> Option<Handle> {
-        self.processor_mut()?.stands_still(now)
+    fn cores(&mut self) -> Option<&mut Cores> {
+        Some(&mut self.processor_mut()?.cores)
     }
 
     fn close(&mut self, name: &str, now: SimTime) {

@@ -8,7 +8,7 @@ use rehearsal_core::sort::CompactSort;
 use super::engine::Engine;
 use super::event::Due;
 use super::network::{Address, Fate, Sent, Way};
-use super::world::Tag;
+use super::world::{Tag, World};
 use crate::record::RowKind;
 use crate::time::SimTime;
 
@@ -25,6 +25,22 @@ struct Parcel {
     hop: u32,
     /// Where it is.
     stage: Stage,
+    /// Whether it is a packet of a connection, which the message counters ignore.
+    is_packet: bool,
+    /// Whether a partition caught it in flight. It is dropped at the end of its current stage.
+    is_severed: bool,
+}
+
+/// Why a message is dropped. The values are part of the digest.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum DropReason {
+    Loss = 1,
+    Cut = 2,
+    Down = 3,
+    NoRoute = 4,
+    Overflow = 5,
+    Refused = 6,
+    Corrupt = 7,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -37,6 +53,8 @@ enum Stage {
     Clogged,
     /// On its way to be thrown away.
     Spoilt,
+    /// A packet on its last link.
+    Arriving,
 }
 
 /// All of them, by number; numbers are used again.
@@ -68,13 +86,51 @@ impl Parcels {
         self.slots[number as usize].as_mut().expect(IS_THERE)
     }
 
+    /// Removes a parcel, and returns its address and send time.
+    pub(super) fn remove(&mut self, number: u32) -> (Address, SimTime) {
+        let Parcel { at, sent, .. } = self.take(number);
+        (at, sent)
+    }
+
+    pub(super) fn address(&self, number: u32) -> Address {
+        self.slots[number as usize].as_ref().expect(IS_THERE).at
+    }
+
+    pub(super) fn bytes(&self, number: u32) -> u32 {
+        self.slots[number as usize].as_ref().expect(IS_THERE).bytes
+    }
+
     /// When each copy was sent that is aside.
     pub(super) fn sent(&self) -> impl Iterator<Item = SimTime> {
-        self.slots.iter().flatten().map(|parcel| parcel.sent)
+        self.slots.iter().flatten().filter(|parcel| !parcel.is_packet).map(|parcel| parcel.sent)
     }
 }
 
 const IS_THERE: &str = "a parcel is there until it arrives or dies";
+
+impl World {
+    fn new_parcel(&self, at: Address, bytes: u32) -> Parcel {
+        let (sent, place, stage) = (self.now, self.network.place(at.from()), Stage::Goes);
+        Parcel { at, sent, bytes, place, hop: 0, stage, is_packet: false, is_severed: false }
+    }
+
+    fn drop_in_flight(&mut self, at: Address, sent: SimTime, reason: DropReason, text: &str) {
+        let dropped = &mut self.messages.dropped;
+        let counter = match reason {
+            DropReason::Loss => &mut dropped.loss,
+            DropReason::Cut => &mut dropped.cut,
+            DropReason::NoRoute => &mut dropped.no_route,
+            DropReason::Overflow => &mut dropped.overflow,
+            DropReason::Corrupt => &mut dropped.corrupt,
+            DropReason::Down => &mut dropped.down,
+            DropReason::Refused => &mut dropped.refused,
+        };
+        *counter += 1;
+        self.wire.leave(self.now, sent);
+        self.messages.in_flight -= 1;
+        self.drops(at, reason as u64, text);
+    }
+}
 
 impl<'a> dyn Engine<'a> + '_ {
     /// A copy that is sent now does not simply arrive. Gives back its number; what becomes of it is
@@ -84,9 +140,36 @@ impl<'a> dyn Engine<'a> + '_ {
         let now = world.now;
         world.wire.enter(now);
         world.messages.in_flight += 1;
-        let place = world.network.place(at.from());
         let stage = if matches!(fate, Fate::Spoils(_)) { Stage::Spoilt } else { Stage::Goes };
-        world.parcels.put(Parcel { at, sent: now, bytes, place, hop: 0, stage })
+        let parcel = Parcel { stage, ..world.new_parcel(at, bytes) };
+        world.parcels.put(parcel)
+    }
+
+    /// Like `put_aside`, for a packet of a connection.
+    pub(super) fn add_packet(&mut self, at: Address, bytes: u32) -> u32 {
+        let world = self.world_mut();
+        let parcel = Parcel { is_packet: true, ..world.new_parcel(at, bytes) };
+        world.parcels.put(parcel)
+    }
+
+    pub(super) fn schedule_packet(&mut self, arrival: SimTime, number: u32) {
+        self.world_mut().parcels.of(number).stage = Stage::Arriving;
+        self.queue_parcel(arrival, number);
+    }
+
+    /// Drops everything that is in flight between nodes that are now partitioned.
+    pub(super) fn drop_partitioned(&mut self) {
+        for (handle, at, sent) in self.under_way() {
+            if self.world().network.is_partitioned(at.from(), at.to()) {
+                let quote = self.cancel_arrival(handle);
+                self.world_mut().drop_in_flight(at, sent, DropReason::Cut, SEVERED);
+                self.report_unreachable(at, quote);
+            }
+        }
+        let world = self.world_mut();
+        for parcel in world.parcels.slots.iter_mut().flatten() {
+            parcel.is_severed |= world.network.is_partitioned(parcel.at.from(), parcel.at.to());
+        }
     }
 
     /// A copy that was put aside leaves its sender.
@@ -104,11 +187,11 @@ impl<'a> dyn Engine<'a> + '_ {
     /// What was waited for comes to pass: a copy reaches a place, or is seen to be corrupt.
     pub(super) fn parcel(&mut self, number: u32) {
         let world = self.world_mut();
-        match world.parcels.of(number).stage {
-            Stage::Spoilt => {
-                world.messages.dropped.corrupt += 1;
-                self.drop_parcel(number, 7, "it arrives corrupt");
-            }
+        let parcel = world.parcels.of(number);
+        match parcel.stage {
+            _ if parcel.is_severed => self.drop_parcel(number, DropReason::Cut, SEVERED),
+            Stage::Arriving => self.packet_arrives(number),
+            Stage::Spoilt => self.drop_parcel(number, DropReason::Corrupt, "it arrives corrupt"),
             _ => self.send_on(number),
         }
     }
@@ -120,13 +203,9 @@ impl<'a> dyn Engine<'a> + '_ {
         let (at, bytes) = (parcel.at, parcel.bytes);
         let way = world.network.way(at, parcel.place, parcel.hop);
         match way {
-            Way::Cut => {
-                world.messages.dropped.cut += 1;
-                self.drop_parcel(number, 2, CUT);
-            }
+            Way::Cut => self.drop_parcel(number, DropReason::Cut, CUT),
             Way::Nowhere => {
-                world.messages.dropped.no_route += 1;
-                self.drop_parcel(number, 4, "no route leads to the receiver");
+                self.drop_parcel(number, DropReason::NoRoute, "no route leads to the receiver")
             }
             Way::Clogged => {
                 parcel.stage = Stage::Clogged;
@@ -141,8 +220,7 @@ impl<'a> dyn Engine<'a> + '_ {
                     self.schedule_wire(wire);
                 }
                 Sent::Overflows => {
-                    world.messages.dropped.overflow += 1;
-                    self.drop_parcel(number, 5, "the queue of the link is full");
+                    self.drop_parcel(number, DropReason::Overflow, "the queue of the link is full")
                 }
             },
         }
@@ -153,11 +231,17 @@ impl<'a> dyn Engine<'a> + '_ {
         let Way::Over(line) = way else { unreachable!("only links send") };
         let world = self.world_mut();
         let parcel = world.parcels.of(number);
+        if parcel.is_severed {
+            return self.drop_parcel(number, DropReason::Cut, SEVERED);
+        }
         let (fate, place) = world.network.emerge(world.now, parcel.at, line, parcel.hop);
         match (fate, place) {
             (Fate::Arrives(arrival), Some(place)) => {
                 *parcel = Parcel { place, hop: parcel.hop + 1, stage: Stage::Goes, ..*parcel };
                 self.queue_parcel(arrival, number);
+            }
+            (Fate::Arrives(arrival), None) if parcel.is_packet => {
+                self.schedule_packet(arrival, number)
             }
             (Fate::Arrives(arrival), None) => {
                 let Parcel { at, sent, .. } = world.parcels.take(number);
@@ -167,29 +251,23 @@ impl<'a> dyn Engine<'a> + '_ {
                 parcel.stage = Stage::Spoilt;
                 self.queue_parcel(arrival, number);
             }
-            (Fate::Lost, _) => {
-                world.messages.dropped.loss += 1;
-                self.drop_parcel(number, 1, "lost");
-            }
-            (Fate::Cut, _) => {
-                world.messages.dropped.cut += 1;
-                self.drop_parcel(number, 2, "its link was cut");
-            }
+            (Fate::Lost, _) => self.drop_parcel(number, DropReason::Loss, "lost"),
+            (Fate::Cut, _) => self.drop_parcel(number, DropReason::Cut, "its link was cut"),
             (Fate::Undecided, _) => unreachable!("a link decides"),
         }
     }
 
-    /// A copy dies on its way; it is counted by its cause already.
-    fn drop_parcel(&mut self, number: u32, why: u64, text: &str) {
+    /// Drops a message, or reports the loss of a packet to its connection.
+    pub(super) fn drop_parcel(&mut self, number: u32, reason: DropReason, text: &str) {
+        if self.world_mut().parcels.of(number).is_packet {
+            return self.packet_lost(number, reason, text);
+        }
         let quote = self.forget_parcel(number);
         let world = self.world_mut();
-        let parcel = world.parcels.take(number);
-        world.wire.leave(world.now, parcel.sent);
-        world.messages.in_flight -= 1;
-        world.drops(parcel.at, why, text);
-        // The link is cut, or there is no route.
-        if matches!(why, 2 | 4) {
-            self.report_unreachable(parcel.at, quote);
+        let (at, sent) = world.parcels.remove(number);
+        world.drop_in_flight(at, sent, reason, text);
+        if matches!(reason, DropReason::Cut | DropReason::NoRoute) {
+            self.report_unreachable(at, quote);
         }
     }
 
@@ -278,3 +356,4 @@ impl<'a> dyn Engine<'a> + '_ {
 
 /// What a trace says of a copy that a partition stops.
 pub(super) const CUT: &str = "cut off by a partition";
+const SEVERED: &str = "in flight when a partition began";

@@ -1,237 +1,345 @@
-//! The processor of one node: what waits for it, and what it is working on.
+//! A node's processor: one FIFO queue that feeds one or more cores.
 //!
-//! One server, first come, first served. Two identities hold exactly and are compared when the books
-//! are closed: Little's law over everything inside, and utilisation, the time in which the processor
-//! worked against the sum of the work it did.
+//! Two identities are asserted at the end of a run: Little's law, and that the cores' busy time
+//! equals the work they did.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use super::queue::Handle;
 use super::station::Station;
-use crate::law::Sampler;
-use crate::plan;
-use crate::protocol::{Input, Protocol};
+use crate::effects::Recorded;
+use crate::law::{Law, Sampler};
+use crate::plan::{self, Cpu};
+use crate::protocol::{Input, Kinds as _, NodeId, Protocol};
 use crate::random::{Purpose, Seed, Stream};
 use crate::time::{SimTime, Span};
 
-/// The laws of a processor, compiled once and shared by every seed.
-#[derive(Debug, Default)]
-pub(crate) struct ProcessorLaws {
+/// A processor's settings, compiled once and shared by every seed.
+#[derive(Debug)]
+pub(crate) struct ProcessorModel {
     step: Option<Sampler>,
+    costs: BTreeMap<usize, Sampler>,
+    cores: usize,
     queue: Option<u32>,
     cold_start: Option<Sampler>,
 }
 
-impl ProcessorLaws {
-    pub(crate) fn compile(plan: &plan::Processor) -> ProcessorLaws {
-        ProcessorLaws {
-            step: plan.step.as_ref().map(crate::law::Law::compile),
+impl ProcessorModel {
+    pub(crate) fn compile(plan: &plan::Processor, cpu: &Cpu) -> ProcessorModel {
+        ProcessorModel {
+            step: plan.step.as_ref().map(Law::compile),
+            costs: cpu.costs.iter().map(|(kind, cost)| (*kind, cost.compile())).collect(),
+            cores: cpu.cores.max(1) as usize,
             queue: plan.queue,
-            cold_start: plan.cold_start.as_ref().map(crate::law::Law::compile),
+            cold_start: plan.cold_start.as_ref().map(Law::compile),
         }
     }
 }
 
-/// An input on its way through the processor.
+impl Default for ProcessorModel {
+    fn default() -> ProcessorModel {
+        ProcessorModel::compile(&plan::Processor::default(), &Cpu::default())
+    }
+}
+
+/// What happens when a job completes.
+#[derive(Debug)]
+pub(crate) enum Task<P: Protocol> {
+    Step(Input<P>),
+    /// The effects that wait for work that a step declared.
+    Output(Vec<Recorded<P>>),
+}
+
 #[derive(Debug)]
 pub(crate) struct Job<P: Protocol> {
-    pub(crate) input: Input<P>,
-    /// In a traced run, the row of the input: what the step does follows from it.
+    pub(crate) task: Task<P>,
+    /// The trace row of the input.
     pub(crate) row: Option<u64>,
-    came: SimTime,
+    arrived: SimTime,
 }
 
-/// The input that is worked on.
+impl<P: Protocol> Job<P> {
+    fn timer(&self) -> Option<P::Timer> {
+        match self.task {
+            Task::Step(Input::Timer(timer)) => Some(timer),
+            _ => None,
+        }
+    }
+
+    fn peer(&self) -> Option<NodeId> {
+        match self.task {
+            Task::Step(Input::Message { from: peer, .. } | Input::Refused { to: peer, .. }) => {
+                Some(peer)
+            }
+            _ => None,
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Progress {
+    /// Not started, or interrupted by a pause.
+    Suspended,
+    Running {
+        since: SimTime,
+        ends: Handle,
+    },
+    Done,
+}
+
+/// The progress of one busy core.
 #[derive(Debug)]
-struct Service<P: Protocol> {
-    job: Job<P>,
-    takes: Span,
-    /// The work that was left when it went on last, and since when it goes on; nobody works while
-    /// the node stands still.
+struct Core {
+    total: Span,
+    /// The work that was left when it last started or stopped running.
     left: Span,
-    since: Option<SimTime>,
-    ends: Option<Handle>,
+    progress: Progress,
 }
 
-/// The processor of one node.
+/// The busy cores of a processor, in the order in which their jobs began.
+#[derive(Debug, Default)]
+pub(crate) struct Cores {
+    busy: Vec<Core>,
+    busy_time: u128,
+    work_done: u128,
+}
+
+impl Cores {
+    /// The first suspended core and its remaining work.
+    pub(crate) fn next_suspended(&self) -> Option<(usize, Span)> {
+        let index = self.busy.iter().position(|core| core.progress == Progress::Suspended)?;
+        Some((index, self.busy[index].left))
+    }
+
+    /// Runs a core until the event `ends`.
+    pub(crate) fn run(&mut self, index: usize, now: SimTime, ends: Handle) {
+        self.busy[index].progress = Progress::Running { since: now, ends };
+    }
+
+    /// Suspends all running cores, and returns the events to cancel.
+    pub(crate) fn suspend(&mut self, now: SimTime) -> Vec<Handle> {
+        (0..self.busy.len()).filter_map(|core| self.stop(core, now, Progress::Suspended)).collect()
+    }
+
+    /// Marks the core whose event has fired as done. Events of one instant fire in core order.
+    pub(crate) fn complete(&mut self, now: SimTime) {
+        let is_due = |core: &Core| match core.progress {
+            Progress::Running { since, .. } => now.since(since) == core.left,
+            _ => false,
+        };
+        let index = self.busy.iter().position(is_due).expect("a core finishes now");
+        self.stop(index, now, Progress::Done);
+    }
+
+    fn stop(&mut self, index: usize, now: SimTime, next: Progress) -> Option<Handle> {
+        let core = &mut self.busy[index];
+        let Progress::Running { since, ends } = core.progress else { return None };
+        let elapsed = now.since(since);
+        self.busy_time += u128::from(elapsed.0);
+        (core.left, core.progress) = (core.left - elapsed, next);
+        Some(ends)
+    }
+
+    fn release(&mut self, index: usize) {
+        self.work_done += u128::from(self.busy.remove(index).total.0);
+    }
+
+    /// Abandons all work, and returns the events to cancel.
+    fn clear(&mut self, now: SimTime) -> Vec<Handle> {
+        let events = self.suspend(now);
+        for core in self.busy.drain(..) {
+            self.work_done += u128::from((core.total - core.left).0);
+        }
+        events
+    }
+
+    fn close(&mut self, name: &str, now: SimTime) {
+        self.clear(now);
+        let Cores { busy_time, work_done, .. } = self;
+        assert_eq!(
+            busy_time, work_done,
+            "utilisation of the processor of {name}: it was busy for {busy_time} ns and did \
+             {work_done} ns of work"
+        );
+    }
+}
+
 #[derive(Debug)]
 pub(crate) struct Processor<P: Protocol> {
-    laws: Arc<ProcessorLaws>,
-    /// Faults that make it slow, in the order they began; the last one counts.
+    model: Arc<ProcessorModel>,
+    /// Active `slow` faults, oldest first. The last one applies.
     slow: Vec<(usize, Arc<Sampler>)>,
     draws: Stream,
     starts: Stream,
-    service: Option<Service<P>>,
+    pub(crate) cores: Cores,
+    /// The job of each busy core.
+    running: Vec<Job<P>>,
     waiting: VecDeque<Job<P>>,
-    /// How many of those that wait are timers.
-    rung: usize,
+    waiting_timers: usize,
     station: Station,
-    /// Utilisation, from both sides: how long it worked, and the work that was done.
-    busy: u128,
-    worked: u128,
 }
 
 impl<P: Protocol> Processor<P> {
-    pub(crate) fn new(laws: Arc<ProcessorLaws>, owner: u32, seed: Seed) -> Processor<P> {
+    pub(crate) fn new(model: Arc<ProcessorModel>, owner: u32, seed: Seed) -> Processor<P> {
         Processor {
-            laws,
+            model,
             slow: Vec::new(),
             draws: Stream::new(seed, Purpose::Processor, owner),
             starts: Stream::new(seed, Purpose::Start, owner),
-            service: None,
+            cores: Cores::default(),
+            running: Vec::new(),
             waiting: VecDeque::new(),
-            rung: 0,
+            waiting_timers: 0,
             station: Station::default(),
-            busy: 0,
-            worked: 0,
         }
     }
 
-    /// Whether an input is taken at once and in no time.
+    /// Whether an input can bypass the processor.
     pub(crate) fn is_instant(&self) -> bool {
-        self.service.is_none() && self.slow.is_empty() && self.laws.step.is_none()
+        self.model.step.is_none()
+            && self.running.is_empty()
+            && self.slow.is_empty()
+            && self.model.costs.is_empty()
     }
 
+    /// Whether all cores are occupied.
     pub(crate) fn is_busy(&self) -> bool {
-        self.service.is_some()
+        self.running.len() >= self.model.cores
     }
 
-    /// Whether a message or a call finds no room.
+    /// Whether the queue has no room for a message or a call.
     pub(crate) fn is_full(&self) -> bool {
-        let room = self.laws.queue.map_or(usize::MAX, |queue| queue as usize);
-        self.service.is_some() && self.waiting.len() >= room
+        self.is_busy() && self.model.queue.is_some_and(|room| self.waiting() >= room as usize)
     }
 
-    /// How many wait.
     pub(crate) fn waiting(&self) -> usize {
         self.waiting.len()
     }
 
-    /// Draws how long a process takes to start; `None` is no time.
+    /// Samples the startup delay, if there is one.
     pub(crate) fn cold_start(&mut self) -> Option<Span> {
-        let law = self.laws.cold_start.as_ref()?;
-        Some(Span(law.draw(self.starts.next_u64())))
+        let delay = self.model.cold_start.as_ref()?;
+        Some(Span(delay.draw(self.starts.next_u64())))
     }
 
-    /// An input comes in, behind all others.
+    /// Appends an input to the queue.
     pub(crate) fn enter(&mut self, now: SimTime, input: Input<P>, row: Option<u64>) {
         self.station.enter(now);
-        self.rung += usize::from(matches!(input, Input::Timer(_)));
-        self.waiting.push_back(Job { input, row, came: now });
+        self.waiting_timers += usize::from(matches!(input, Input::Timer(_)));
+        self.waiting.push_back(Job { task: Task::Step(input), row, arrived: now });
     }
 
-    /// Begins with the next input if it is free; gives back whether it did. The work goes on from
-    /// [`Processor::goes_on`].
-    pub(crate) fn begin(&mut self) -> bool {
-        if self.service.is_some() {
-            return false;
-        }
-        let Some(job) = self.waiting.pop_front() else { return false };
-        self.rung -= usize::from(matches!(job.input, Input::Timer(_)));
-        let law = self.slow.last().map(|(_, law)| &**law).or(self.laws.step.as_ref());
-        let takes = law.map_or(Span::ZERO, |law| Span(law.draw(self.draws.next_u64())));
-        self.service = Some(Service { job, takes, left: takes, since: None, ends: None });
-        true
-    }
-
-    /// The work that is left when it goes on; `None` when there is none.
-    pub(crate) fn left(&self) -> Option<Span> {
-        self.service.as_ref().map(|service| service.left)
-    }
-
-    /// It works, until the event of this handle.
-    pub(crate) fn goes_on(&mut self, now: SimTime, ends: Handle) {
-        if let Some(service) = &mut self.service {
-            (service.since, service.ends) = (Some(now), Some(ends));
+    /// Assigns queued inputs to free cores, which start suspended.
+    pub(crate) fn dispatch(&mut self) {
+        while !self.is_busy()
+            && let Some(job) = self.waiting.pop_front()
+        {
+            self.waiting_timers -= usize::from(job.timer().is_some());
+            let by_kind = match &job.task {
+                Task::Step(Input::Message { body, .. }) => self.model.costs.get(&body.kind()),
+                _ => None,
+            };
+            let slow = self.slow.last().map(|(_, cost)| &**cost);
+            let cost = slow.or(by_kind).or(self.model.step.as_ref());
+            let work = cost.map_or(Span::ZERO, |cost| Span(cost.draw(self.draws.next_u64())));
+            self.occupy(job, work);
         }
     }
 
-    /// It stands still; gives back the event that does not come.
-    pub(crate) fn stands_still(&mut self, now: SimTime) -> Option<Handle> {
-        let service = self.service.as_mut()?;
-        let since = service.since.take()?;
-        let passed = now.since(since);
-        self.busy += u128::from(passed.0);
-        service.left = Span(service.left.0 - passed.0);
-        service.ends.take()
+    /// Keeps the core that ran the current step busy for the work that the step declared.
+    pub(crate) fn extend(&mut self, now: SimTime, work: Span, task: Task<P>, row: Option<u64>) {
+        self.station.enter(now);
+        self.occupy(Job { task, row, arrived: now }, work);
     }
 
-    /// It is done with an input, which it gives back.
-    pub(crate) fn finish(&mut self, now: SimTime) -> Job<P> {
-        self.stands_still(now);
-        let Service { job, takes, left, .. } = self.service.take().expect("an input is worked on");
-        debug_assert_eq!(left, Span::ZERO, "the work ends when all is done");
-        self.worked += u128::from(takes.0);
-        self.station.leave(now, job.came);
-        job
+    fn occupy(&mut self, job: Job<P>, work: Span) {
+        self.running.push(job);
+        self.cores.busy.push(Core { total: work, left: work, progress: Progress::Suspended });
     }
 
-    /// The process dies: gives back the event that does not come, and what is lost.
-    pub(crate) fn crash(&mut self, now: SimTime) -> (Option<Handle>, Vec<Job<P>>) {
-        let ends = self.stands_still(now);
-        let begun = self.service.take();
-        if let Some(Service { takes, left, .. }) = &begun {
-            self.worked += u128::from(takes.0 - left.0);
+    /// Removes the oldest completed job. An input from a peer for which `is_ordered` holds waits on
+    /// its core for the earlier inputs from that peer.
+    pub(crate) fn take_completed(
+        &mut self,
+        now: SimTime,
+        is_ordered: impl Fn(NodeId) -> bool,
+    ) -> Option<Job<P>> {
+        let is_blocked = |index: usize| {
+            self.running[index].peer().is_some_and(|peer| {
+                self.running[..index].iter().any(|job| job.peer() == Some(peer)) && is_ordered(peer)
+            })
+        };
+        let index = (0..self.running.len()).find(|index| {
+            self.cores.busy[*index].progress == Progress::Done && !is_blocked(*index)
+        })?;
+        self.cores.release(index);
+        let job = self.running.remove(index);
+        self.station.leave(now, job.arrived);
+        Some(job)
+    }
+
+    /// Discards all jobs. Returns the events to cancel and the number of jobs.
+    pub(crate) fn crash(&mut self, now: SimTime) -> (Vec<Handle>, usize) {
+        let lost = self.running.len() + self.waiting.len();
+        for job in self.running.iter().chain(&self.waiting) {
+            self.station.leave(now, job.arrived);
         }
-        let jobs = begun
-            .map(|service| service.job)
-            .into_iter()
-            .chain(std::iter::from_fn(|| self.waiting.pop_front()));
-        let lost: Vec<Job<P>> = jobs.collect();
-        self.rung = 0;
-        lost.iter().for_each(|job| self.station.leave(now, job.came));
-        (ends, lost)
+        self.running.clear();
+        self.waiting.clear();
+        self.waiting_timers = 0;
+        (self.cores.clear(now), lost)
     }
 
-    /// A timer that rang is stopped or set again before anybody looked.
+    /// Discards a timer that has fired, because it was cancelled or armed again before its step.
     pub(crate) fn forget(&mut self, now: SimTime, timer: P::Timer) {
-        if self.rung == 0 {
+        if self.model.cores > 1 {
+            for job in self.running.iter_mut().filter(|job| job.timer() == Some(timer)) {
+                job.task = Task::Output(Vec::new());
+            }
+        }
+        if self.waiting_timers == 0 {
             return;
         }
-        let station = &mut self.station;
-        let rung = &mut self.rung;
-        self.waiting.retain(|job| match job.input {
-            Input::Timer(other) if other == timer => {
-                station.leave(now, job.came);
-                *rung -= 1;
-                false
+        self.waiting.retain(|job| {
+            let is_cancelled = job.timer() == Some(timer);
+            if is_cancelled {
+                self.station.leave(now, job.arrived);
+                self.waiting_timers -= 1;
             }
-            _ => true,
+            !is_cancelled
         });
     }
 
-    /// A fault makes it slow; one that is under way is not made slower.
-    pub(crate) fn slow_down(&mut self, strike: usize, law: Arc<Sampler>) {
-        self.slow.push((strike, law));
+    /// Discards deferred `_synced` effects, whose writes may have failed.
+    pub(crate) fn discard_synced_output(&mut self) {
+        for job in &mut self.running {
+            if let Task::Output(effects) = &mut job.task {
+                effects.retain(|effect| !effect.held);
+            }
+        }
     }
 
-    /// That fault ends.
+    /// Begins a `slow` fault. It does not affect running jobs.
+    pub(crate) fn slow_down(&mut self, strike: usize, cost: Arc<Sampler>) {
+        self.slow.push((strike, cost));
+    }
+
+    /// Ends a `slow` fault.
     pub(crate) fn speed_up(&mut self, strike: usize) {
         self.slow.retain(|(slow, _)| *slow != strike);
     }
 
-    /// Writes work down that nobody did, to see it noticed.
+    /// Corrupts the accounting, to test that [`Processor::close`] detects it.
     #[cfg(test)]
     pub(crate) fn plant(&mut self, work: u128) {
-        self.worked += work;
+        self.cores.work_done += work;
     }
 
-    /// Closes the books at the end of the run.
-    ///
-    /// Panics when they do not agree: then the simulator itself is wrong.
+    /// Asserts the accounting identities at the end of a run.
     pub(crate) fn close(&mut self, name: &str, now: SimTime) {
-        self.stands_still(now);
-        let begun = self.service.as_ref();
-        let worked = begun.map_or(0, |service| u128::from(service.takes.0 - service.left.0));
-        let (busy, worked) = (self.busy, self.worked + worked);
-        assert_eq!(
-            busy, worked,
-            "utilisation of the processor of {name}: it was busy for {busy} ns and did the work of \
-             {worked} ns"
-        );
-        let inside = begun.map(|service| &service.job).into_iter().chain(&self.waiting);
-        let inside = inside.map(|job| job.came);
+        self.cores.close(name, now);
+        let inside = self.running.iter().chain(&self.waiting).map(|job| job.arrived);
         self.station.clone().close(&format!("the processor of {name}"), now, inside);
     }
 }

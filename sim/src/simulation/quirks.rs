@@ -5,11 +5,13 @@
 use std::sync::Arc;
 
 use super::clock::{Clocks, WALL_START};
+use super::event::Due;
 use super::network::Address;
-use super::processor::{Processor, ProcessorLaws};
+use super::processor::{Processor, ProcessorModel, Task};
 use super::queue::EventQueue;
 use super::world::Tag;
-use super::{Node, Simulation};
+use super::{Event, Node, Simulation};
+use crate::effects::{Effect, Recorded};
 use crate::plan::{self, Plan};
 use crate::protocol::{Input, NodeId, Protocol};
 use crate::random::{Purpose, Seed, Stream};
@@ -37,19 +39,24 @@ pub(crate) struct Machines(Vec<Machine>);
 
 #[derive(Debug)]
 struct Machine {
-    processor: Option<Arc<ProcessorLaws>>,
+    processor: Option<Arc<ProcessorModel>>,
     clock: plan::Clock,
 }
 
 impl Machines {
     pub(crate) fn compile(plan: &Plan) -> Machines {
         let plain = (plan::Processor::default(), plan::Clock::default());
-        let laws = |processor: &plan::Processor| {
-            (*processor != plain.0).then(|| Arc::new(ProcessorLaws::compile(processor)))
+        let settings = plan.settings();
+        let compile = |processor: &plan::Processor, cpu: &plan::Cpu| {
+            (*processor != plain.0 || *cpu != plan::Cpu::default())
+                .then(|| Arc::new(ProcessorModel::compile(processor, cpu)))
         };
-        let shared = laws(&plan.processor);
+        let shared = compile(&plan.processor, &settings.cpu);
         let machine = |node: &plan::PlannedNode| Machine {
-            processor: node.processor.as_ref().map_or_else(|| shared.clone(), laws),
+            processor: match (node.processor.as_ref(), settings.node_cpus.get(&node.name)) {
+                (None, None) => shared.clone(),
+                (own, cpu) => compile(own.unwrap_or(&plan.processor), cpu.unwrap_or(&settings.cpu)),
+            },
             clock: node.clock.unwrap_or(plan.clock),
         };
         let machines: Vec<Machine> = plan.nodes.iter().map(machine).collect();
@@ -140,7 +147,9 @@ impl<P: Protocol> Simulation<'_, P> {
     pub(super) fn arrive_at_work(&mut self, at: Address, body: P::Message) {
         let id = at.to();
         let world = &mut self.world;
-        if self.nodes[id.index()].processor().is_some_and(Processor::is_full) {
+        // On a connection, the message waits in the socket's receive buffer instead.
+        let is_full = self.nodes[id.index()].processor().is_some_and(Processor::is_full);
+        if is_full && world.transport.is_none() {
             world.messages.dropped.overflow += 1;
             world.count("processor_overflows", 1);
             world.drops(at, FULL, "the receiver's inbox is full");
@@ -184,25 +193,65 @@ impl<P: Protocol> Simulation<'_, P> {
         *most = (*most).max(i64::try_from(waiting).unwrap_or(i64::MAX));
     }
 
-    /// The processor begins with the next input if it is free.
+    /// Assigns queued inputs to free cores, and runs the cores unless the node is paused.
     pub(super) fn work(&mut self, id: NodeId) {
-        let node = &mut self.nodes[id.index()];
+        let (node, now) = (&mut self.nodes[id.index()], self.world.now);
         let paused = node.paused.is_some();
-        let begins = node.processor_mut().is_some_and(Processor::begin);
-        if begins && !paused {
-            self.engine().go_on_working(id);
+        let Some(processor) = node.processor_mut() else { return };
+        processor.dispatch();
+        while !paused && let Some((core, left)) = processor.cores.next_suspended() {
+            let ends = self.queue.push(now.after(left), Event::Due(Due::Served(id)));
+            processor.cores.run(core, now, ends);
         }
     }
 
-    /// The processor is done with an input: the step happens, and the next begins.
+    /// A core has finished: completes its job and those that waited for it, then starts the next.
     pub(super) fn served(&mut self, id: NodeId) {
         let now = self.world.now;
-        let processor = self.nodes[id.index()].processor_mut().expect("it worked");
-        let job = processor.finish(now);
-        let left = processor.waiting() as u64;
-        self.world.digest(Tag::Served, u64::from(id.0), left, 0);
-        self.world.causes(|causes| causes.go_on(job.row));
-        self.step_now(id, job.input);
+        self.nodes[id.index()].processor_mut().expect("it worked").cores.complete(now);
+        while let Some(processor) = self.nodes[id.index()].processor_mut()
+            && !self.world.stopped
+        {
+            let world = &self.world;
+            let is_ordered = |peer| {
+                peer == id
+                    || world.transport.is_some()
+                    || world.network.is_fifo(peer, id, world.words.messages.len())
+            };
+            let Some(job) = processor.take_completed(now, is_ordered) else { break };
+            self.world.digest(Tag::Served, u64::from(id.0), processor.waiting() as u64, 0);
+            self.world.causes(|causes| causes.go_on(job.row));
+            match job.task {
+                Task::Step(input) => self.step_now(id, input),
+                Task::Output(effects) => self.apply_deferred(id, effects),
+            }
+        }
+        self.work(id);
+    }
+
+    /// Starts the work that a step declared, and takes the output that waits for it out of `rest`.
+    #[cold]
+    #[inline(never)]
+    pub(super) fn begin_work(&mut self, id: NodeId, work: Span, rest: &mut [Recorded<P>]) {
+        if self.world.by_hand {
+            return;
+        }
+        let mut output = Vec::new();
+        for recorded in rest {
+            if let Effect::Send { .. }
+            | Effect::Reply { .. }
+            | Effect::Connect(_)
+            | Effect::Close(_)
+            | Effect::Work(_) = recorded.effect
+            {
+                let done = Recorded { effect: Effect::Done, held: false };
+                output.push(std::mem::replace(recorded, done));
+            }
+        }
+        self.engine().need_processor(id);
+        let (now, row) = (self.world.now, self.row());
+        let processor = self.nodes[id.index()].processor_mut().expect("it was just added");
+        processor.extend(now, work, Task::Output(output), row);
         self.work(id);
     }
 
@@ -211,12 +260,12 @@ impl<P: Protocol> Simulation<'_, P> {
         let now = self.world.now;
         let Some(processor) = self.nodes[id.index()].processor_mut() else { return };
         let (ends, lost) = processor.crash(now);
-        if let Some(ends) = ends {
-            self.queue.cancel(ends);
+        for event in ends {
+            self.queue.cancel(event);
         }
         // They had arrived: the network has nothing to do with it.
-        if !lost.is_empty() {
-            self.world.count("inputs_lost", lost.len() as u64);
+        if lost > 0 {
+            self.world.count("inputs_lost", lost as u64);
         }
     }
 

@@ -192,10 +192,12 @@ impl<'a> dyn Engine<'a> + '_ {
 
     /// Something happens that does not depend on the protocol's types, and not often.
     #[inline(never)]
-    fn happens(&mut self, due: Due) {
+    pub(super) fn happens(&mut self, due: Due) {
         match due {
             Due::Parcel(number) => self.parcel(number),
             Due::Wire(number) => self.wire_sends(number),
+            Due::Retransmit(socket) => self.retransmit_timer_fires(socket),
+            Due::SocketTimeout(socket) => self.timeout_timer_fires(socket),
             Due::Refused(at, incarnation, quote) => self.refused(at, incarnation, quote),
             Due::Swizzle { strike, node, clogs } => self.swizzles(strike as usize, node, clogs),
             Due::Started(id) => self.started(id),
@@ -273,6 +275,9 @@ impl<'a> dyn Engine<'a> + '_ {
                 let (to, kind) = (world.name(to), words.messages[kind]);
                 format!("when {to} refused a message {kind}")
             }
+            Occasion::Connection(peer, event) => {
+                format!("on the event {event:?} of its connection with {}", world.name(peer))
+            }
             Occasion::Call(kind) => format!("on a call of {}", words.operations[kind]),
             Occasion::WriteFailed => "on a failed write".to_owned(),
         };
@@ -283,7 +288,7 @@ impl<'a> dyn Engine<'a> + '_ {
 
     /// The exact identities that hold in every run; where one does not, the simulator is wrong.
     fn close_books(&mut self) {
-        let mut under_way = self.under_way();
+        let mut under_way: Vec<_> = self.under_way().iter().map(|(.., sent)| *sent).collect();
         let plan = self.plan();
         let world = self.world_mut();
         under_way.extend(world.parcels.sent());

@@ -87,6 +87,7 @@ fn words<P: Protocol>() -> Words {
         ranks: P::RANKS,
         metrics: P::METRICS,
         probes: P::PROBES,
+        uses_connections: P::USES_CONNECTIONS,
     }
 }
 

@@ -6,6 +6,7 @@ use super::network::{Address, Drawn, Fate};
 use super::parcels::CUT;
 use super::queue::{EventQueue, Handle};
 use super::timers::Armed;
+use super::transport::decode_event;
 use super::world::Tag;
 use super::{Event, Flight, Occasion, SelfMessage, Simulation, Watcher, bit};
 use crate::authoring::disk::discard_failed_boot;
@@ -90,12 +91,18 @@ impl<P: Protocol> Simulation<'_, P> {
             Input::Message { from, body } => Occasion::Message(*from, body.kind()),
             Input::Timer(timer) => Occasion::Timer(timer.kind()),
             Input::Call { operation, .. } => Occasion::Call(operation.kind()),
-            Input::Refused { to, kind, .. } => Occasion::Refusal(*to, *kind),
+            Input::Refused { to, kind, .. } => match decode_event(*kind) {
+                Some(event) => Occasion::Connection(*to, event),
+                None => Occasion::Refusal(*to, *kind),
+            },
             Input::WriteFailed { .. } => Occasion::WriteFailed,
         };
         let standing = self.inside(id, occasion, |state, fx| {
             let state = state.as_mut().expect("the node is up");
-            state.step(input, fx);
+            match occasion {
+                Occasion::Connection(peer, event) => state.connection(peer, event, fx),
+                _ => state.step(input, fx),
+            }
             state.standing()
         });
         if self.traced.is_some() {
@@ -149,13 +156,16 @@ impl<P: Protocol> Simulation<'_, P> {
     fn carry_out(&mut self, id: NodeId) {
         // Taken out meanwhile, so that effects are read where they lie.
         let mut recorded = std::mem::take(&mut self.buffer);
-        for Recorded { effect, held } in &mut recorded {
+        let mut remaining = &mut recorded[..];
+        while let [Recorded { effect, held }, rest @ ..] = remaining {
             match effect {
                 // The two that happen all the time.
                 Effect::Arm { timer, after } if !*held => self.arm(id, *timer, *after),
                 Effect::Send { .. } if !*held => self.send_out(id, effect),
+                Effect::Work(work) => self.begin_work(id, *work, rest),
                 _ => self.effect_or_hold(id, effect, *held),
             }
+            remaining = rest;
         }
         recorded.clear();
         self.buffer = recorded;
@@ -163,6 +173,13 @@ impl<P: Protocol> Simulation<'_, P> {
             return self.engine().exit(id, reason);
         }
         self.begin_sync(id);
+    }
+
+    /// Applies the effects that waited for declared work.
+    #[inline(never)]
+    pub(super) fn apply_deferred(&mut self, id: NodeId, mut effects: Vec<Recorded<P>>) {
+        self.buffer.append(&mut effects);
+        self.carry_out(id);
     }
 
     /// Carries out an effect, or holds it until the disk has caught up.
@@ -205,6 +222,9 @@ impl<P: Protocol> Simulation<'_, P> {
                 self.world.courses.iter_mut().for_each(|courses| courses.tell(now, of, *told));
             }
             Effect::Exit(reason) => self.exiting = Some(reason),
+            Effect::Connect(peer) => self.engine().connect(id, *peer),
+            Effect::Close(peer) => self.engine().disconnect(id, *peer),
+            Effect::Work(_) => unreachable!("work never waits for the disk"),
             Effect::Done => {}
             Effect::Append(_) | Effect::Truncate { .. } | Effect::Rewrite(_) => {
                 self.hand_over(id, std::mem::replace(effect, Effect::Done));
@@ -250,6 +270,9 @@ impl<P: Protocol> Simulation<'_, P> {
         world.trace_send(at, &body);
         if self.world.faults.triggers.on_messages {
             self.engine().message_sent(at);
+        }
+        if self.world.transport.is_some() {
+            return self.put_aside(at, Fate::Undecided, body);
         }
         let world = &mut self.world;
         // What is cut off never reaches the network that might copy it.

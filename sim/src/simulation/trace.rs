@@ -88,7 +88,7 @@ impl Tracer {
     }
 
     /// The number of the next row.
-    fn next(&self) -> u64 {
+    pub(super) fn next(&self) -> u64 {
         self.tail.as_ref().unwrap_or(&self.rows).next()
     }
 

@@ -8,6 +8,7 @@ use super::queue::{EventQueue, Handle};
 use super::run::LIVELOCK;
 use super::setup::reads_history;
 use super::timers::Timers;
+use super::transport::encode_event;
 use super::workload::Wish;
 use super::world::{Tag, World};
 use super::{Event, Flight, Occasion, Simulation};
@@ -18,7 +19,8 @@ use crate::history::ToldHistory;
 use crate::invariant::Evidence;
 use crate::plan::{Plan, Watch};
 use crate::protocol::{
-    Config as _, Input, Kinds as _, Message as _, NodeId, Protocol, Reach, Survivor,
+    Config as _, ConnectionEvent, Input, Kinds as _, Message as _, NodeId, Protocol, Reach,
+    Survivor,
 };
 use crate::record::{RowKind, ViolationKind};
 use crate::service::{Outcome, Sequential as _, Service};
@@ -81,13 +83,12 @@ impl<'a, P: Protocol> Engine<'a> for Simulation<'a, P> {
     fn drain_instant(&mut self) {
         let mut events = 0;
         while let Some((_, event)) = self.queue.pop_until(self.world.now) {
-            let Event::ArriveSelf(message) = event else {
-                unreachable!("on a stage only messages to oneself are scheduled");
-            };
             events += 1;
-            match events {
-                ..LIVELOCK => self.arrive_self(message),
-                LIVELOCK => self.engine().livelocked(Some(message.node)),
+            match (events, event) {
+                (..LIVELOCK, Event::ArriveSelf(message)) => self.arrive_self(message),
+                (..LIVELOCK, Event::Due(due)) => self.engine().happens(due),
+                (..LIVELOCK, _) => unreachable!("a script parks messages and timers"),
+                (LIVELOCK, event) => self.engine().livelocked(event.node()),
                 _ => {}
             }
         }
@@ -95,6 +96,9 @@ impl<'a, P: Protocol> Engine<'a> for Simulation<'a, P> {
 
     fn boot(&mut self, id: NodeId) {
         Simulation::boot(self, id);
+        if self.world.by_hand && self.nodes[id.index()].incarnation == 0 {
+            self.engine().listen(id);
+        }
     }
 
     fn forget_process(&mut self, id: NodeId) -> u64 {
@@ -175,6 +179,7 @@ impl<'a, P: Protocol> Engine<'a> for Simulation<'a, P> {
     }
 
     fn hear_of_lost_writes(&mut self, id: NodeId, lost: u64) {
+        self.discard_synced_output(id);
         self.step(id, Input::WriteFailed { lost });
     }
 
@@ -203,11 +208,16 @@ impl<'a, P: Protocol> Engine<'a> for Simulation<'a, P> {
 
     fn report_unreachable(&mut self, at: Address, quote: u64) {
         if !self.world.by_hand
+            && self.world.transport.is_none()
             && let Some(sender) = &self.nodes[at.from().index()].state
             && let Some(timer) = sender.unreachable_timer(at.kind(), quote)
         {
             self.arm(at.from(), timer, Span::ZERO.into());
         }
+    }
+
+    fn connection_event(&mut self, id: NodeId, peer: NodeId, event: ConnectionEvent) {
+        self.step(id, encode_event(peer, event));
     }
 
     fn call(&mut self, client: NodeId, user: Option<u32>, what: Wish) {
@@ -223,25 +233,59 @@ impl<'a, P: Protocol> Engine<'a> for Simulation<'a, P> {
         self.parcels[number as usize].take().map_or(0, |body| body.quote())
     }
 
+    fn cancel_arrival(&mut self, handle: Handle) -> u64 {
+        let Some(Event::Arrive(flight)) = self.queue.cancel(handle) else {
+            unreachable!("the handle names an arrival")
+        };
+        flight.body().quote()
+    }
+
+    fn land_parcel(&mut self, number: u32) {
+        let flight = self.take_parcel(number);
+        self.land(flight);
+    }
+
+    fn quote_parcel(&self, number: u32) -> u64 {
+        self.parcel_body(number).quote()
+    }
+
     fn parked(&self) -> Vec<(u32, Address)> {
+        if let Some(transport) = &self.world.transport {
+            return transport.parked(&self.world.parcels);
+        }
         self.parked.iter().map(|(number, flight)| (*number, flight.at)).collect()
     }
 
     fn quote_parked(&self, number: u32) -> String {
+        if let Some(transport) = &self.world.transport {
+            return format!("{:?}", self.parcel_body(transport.message_in(number)));
+        }
         format!("{:?}", self.parked[self.place_parked(number)].1.body())
     }
 
     fn unpark(&mut self, number: u32) -> (Address, SimTime, u64) {
-        let (_, flight) = self.parked.remove(self.place_parked(number));
+        let flight = if self.world.transport.is_some() {
+            let message = self.engine().break_connection(number);
+            self.take_parcel(message)
+        } else {
+            self.parked.remove(self.place_parked(number)).1
+        };
         (flight.at, flight.sent, flight.body().quote())
     }
 
     fn deliver_parked(&mut self, number: u32) {
+        if self.world.transport.is_some() {
+            return self.engine().packet_arrives(number);
+        }
         let (_, flight) = self.parked.remove(self.place_parked(number));
         self.land(flight);
     }
 
     fn duplicate_parked(&mut self, number: u32) {
+        if self.world.transport.is_some() {
+            let text = || "the connection discards the duplicate".to_owned();
+            return self.world.trace(RowKind::Fault, None, text);
+        }
         let (_, flight) = &self.parked[self.place_parked(number)];
         let (at, body) = (flight.at, flight.body().clone());
         self.world.messages.duplicated += 1;
@@ -275,7 +319,9 @@ impl<'a, P: Protocol> Engine<'a> for Simulation<'a, P> {
     }
 
     fn longest_wait(&self) -> Span {
-        self.versions.common.config.longest_wait()
+        let wait = self.versions.common.config.longest_wait();
+        let backoff = self.plan.settings().connections.max_retransmit_timeout;
+        if self.world.transport.is_some() { Span(wait.0.saturating_add(backoff.0)) } else { wait }
     }
 
     fn invariant_evidence(&self) -> Vec<(&'static str, Evidence)> {
@@ -331,12 +377,12 @@ impl<'a, P: Protocol> Engine<'a> for Simulation<'a, P> {
         self.book.history().map(ToldHistory::of::<P::Service>)
     }
 
-    fn under_way(&self) -> Vec<SimTime> {
-        let sent = |event: &Event<P>| match event {
-            Event::Arrive(flight) => Some(flight.sent),
+    fn under_way(&self) -> Vec<(Handle, Address, SimTime)> {
+        let arrival = |(handle, event): (Handle, &Event<P>)| match event {
+            Event::Arrive(flight) => Some((handle, flight.at, flight.sent)),
             _ => None,
         };
-        self.queue.iter().filter_map(sent).collect()
+        self.queue.entries().filter_map(arrival).collect()
     }
 
     fn into_world(self: Box<Self>) -> World {
@@ -349,6 +395,15 @@ impl<P: Protocol> Simulation<'_, P> {
     pub(super) fn park(&mut self, flight: Flight<P::Message>) {
         let number = self.parked.last().map_or(0, |(last, _)| last + 1);
         self.parked.push((number, flight));
+    }
+
+    fn parcel_body(&self, number: u32) -> &P::Message {
+        self.parcels[number as usize].as_ref().expect("the parcel holds a message")
+    }
+
+    fn take_parcel(&mut self, number: u32) -> Flight<P::Message> {
+        let (at, sent) = self.world.parcels.remove(number);
+        Flight { at, sent, body: self.parcels[number as usize].take() }
     }
 
     fn place_parked(&self, number: u32) -> usize {
@@ -365,7 +420,11 @@ impl<P: Protocol> Simulation<'_, P> {
             self.parcels.resize_with(place + 1, || None);
         }
         self.parcels[place] = Some(body);
-        self.engine().depart(number, fate);
+        if self.world.transport.is_some() {
+            self.engine().send_on_connection(number);
+        } else {
+            self.engine().depart(number, fate);
+        }
     }
 
     /// A node starts and reads its disk; where some of it is unreadable for now, that is told.
@@ -381,9 +440,16 @@ impl<P: Protocol> Simulation<'_, P> {
         }
     }
 
+    fn discard_synced_output(&mut self, id: NodeId) {
+        if let Some(processor) = self.nodes[id.index()].processor_mut() {
+            processor.discard_synced_output();
+        }
+    }
+
     /// A node hears that writes failed: those that it handed over since are lost, too.
     #[cold]
     pub(super) fn told(&mut self, id: NodeId, lost: u64) -> Input<P> {
+        self.discard_synced_output(id);
         let more = self.nodes[id.index()].disk.told(self.world.now);
         self.world.count("writes_failed", more);
         Input::WriteFailed { lost: lost + more }

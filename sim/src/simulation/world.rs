@@ -17,6 +17,7 @@ use super::run::TELL_EVERY;
 use super::station::Station;
 use super::tally::Tally;
 use super::trace::Tracer;
+use super::transport::Transport;
 use super::workload::Workload;
 use super::{Compiled, Faults};
 use crate::plan::{Plan, Watch};
@@ -54,6 +55,7 @@ pub(crate) enum Tag {
     Remains = 34,
     Damage = 35,
     Served = 40,
+    Connection = 41,
 }
 
 /// What a protocol calls itself and its kinds.
@@ -66,6 +68,7 @@ pub(crate) struct Words {
     pub(crate) ranks: &'static [&'static str],
     pub(crate) metrics: &'static [&'static str],
     pub(crate) probes: &'static [Probe],
+    pub(crate) uses_connections: bool,
 }
 
 /// The untyped state of a run.
@@ -78,6 +81,8 @@ pub(crate) struct World {
     pub(crate) network: Network,
     /// Messages under way that do not simply arrive.
     pub(crate) parcels: Parcels,
+    /// The connections, if they are enabled.
+    pub(crate) transport: Option<Box<Transport>>,
     pub(crate) messages: MessageCounts,
     /// More messages in flight are a storm.
     pub(crate) storm: u64,
@@ -130,6 +135,7 @@ impl World {
             by_hand: false,
             network: Network::new(Keyed::new(seed), &laws, words.messages.len()),
             parcels: Parcels::default(),
+            transport: Transport::of(plan, &words),
             messages: MessageCounts::default(),
             storm: plan.limits.in_flight,
             wire: Station::default(),

@@ -1,6 +1,8 @@
 //! The engine's laws, tried from outside: plans go in, records come out.
 
 mod beacon;
+mod connections;
+mod cores;
 mod disk_faults;
 mod disks;
 mod draws;

@@ -147,6 +147,21 @@ pub(crate) fn said(record: &Record, node: u32) -> Vec<(u64, u32)> {
     said.collect()
 }
 
+/// The messages, refusals and connection events that a puppet handled, each after its millisecond.
+pub(crate) fn inputs(record: &Record, node: u32) -> Vec<String> {
+    assert_eq!(record.trace.broken_law(&record.head.messages), None);
+    let input = |note: &String| {
+        let (at, text) = note.split_once(' ')?;
+        let input = match text.strip_prefix("Connection(") {
+            Some(event) => event.strip_suffix(')')?,
+            None if text.starts_with("Refused") => "message refused",
+            None => text.split_once("body: ")?.1.split_once(',')?.0,
+        };
+        Some(format!("{at} {input}"))
+    };
+    notes(record, node).iter().filter_map(input).collect()
+}
+
 /// Every delivery: address and instant.
 pub(crate) fn deliveries(record: &Record) -> Vec<(String, u64)> {
     let rows = record.trace.rows().filter(|row| row.kind == RowKind::Deliver);

@@ -7,7 +7,8 @@ use rehearsal_sim::effects::Effects;
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note};
 use rehearsal_sim::protocol::{
-    Boot, Input, Message as IsMessage, NodeId, Protocol, Reach, RoleInfo, Standing, Survivor,
+    Boot, ConnectionEvent, Input, Message as IsMessage, NodeId, Protocol, Reach, RoleInfo,
+    Standing, Survivor,
 };
 use rehearsal_sim::service::{Ask, Operation, Outcome, Sequential, Service};
 use rehearsal_sim::time::Span;
@@ -79,11 +80,24 @@ pub(crate) enum Event {
         damaged: usize,
     },
     Wall(u64),
+    Connection(ConnectionEvent),
     Failed {
         lost: u64,
     },
 }
-kinds!(Event { Booted, Heard, Rang, Called, Said, Picked, Found, Wall, Failed, Refused });
+kinds!(Event {
+    Booted,
+    Heard,
+    Rang,
+    Called,
+    Said,
+    Picked,
+    Found,
+    Wall,
+    Failed,
+    Refused,
+    Connection
+});
 
 /// On what a node does something.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -97,6 +111,7 @@ pub(crate) enum On {
     Call,
     Refused,
     WriteFailed,
+    Established,
 }
 
 /// What it does.
@@ -104,6 +119,10 @@ pub(crate) enum On {
 pub(crate) enum Do {
     Send(u32, Body),
     SendSynced(u32, Body),
+    Connect(u32),
+    Close(u32),
+    /// Milliseconds.
+    Work(u64),
     Say(u32),
     SaySynced(u32),
     /// Milliseconds.
@@ -309,6 +328,13 @@ impl Protocol for Puppet {
         }
     }
 
+    fn connection(&mut self, _: NodeId, event: ConnectionEvent, fx: &mut Effects<'_, Puppet>) {
+        fx.note(Event::Connection(event));
+        if event == ConnectionEvent::Established {
+            self.follow(On::Established, fx);
+        }
+    }
+
     fn standing(&self) -> Standing {
         self.standing
     }
@@ -338,6 +364,9 @@ impl Puppet {
         match act {
             Do::Send(to, body) => fx.send(NodeId(to), body),
             Do::SendSynced(to, body) => fx.send_synced(NodeId(to), body),
+            Do::Connect(peer) => fx.connect(NodeId(peer)),
+            Do::Close(peer) => fx.close(NodeId(peer)),
+            Do::Work(ms) => fx.work(Span::millis(ms)),
             Do::Say(what) => fx.note(Event::Said(what)),
             Do::SaySynced(what) => fx.note_synced(Event::Said(what)),
             Do::Arm(bell, after) => fx.arm(bell, Span(after.saturating_mul(1_000_000))),

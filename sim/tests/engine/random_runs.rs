@@ -19,6 +19,7 @@ use rehearsal_sim::skew::{Drift, Offset, Skew};
 use rehearsal_sim::time::{SimTime, Span};
 
 use crate::plans::{chance, erased, expecting, plan};
+use crate::puppet::{Bell, Body, Config, Do, On, PUPPET};
 use crate::town::TOWN;
 
 const END: u64 = 400;
@@ -348,6 +349,51 @@ fn any_plan() -> impl Strategy<Value = Plan> {
     )
 }
 
+/// Puppets that send, close, work and exit at random, with random connection and CPU settings.
+fn plan_with_settings() -> impl Strategy<Value = Plan> {
+    let rules = vec((0u32..6, 0u8..5, vec((0u8..16, 0u32..6), 1..5)), 5..30);
+    let timeouts = (span(), span(), span(), weighted(0.3, span()), weighted(0.3, span()));
+    let flags = (proptest::bool::weighted(0.8), any::<bool>(), any::<bool>(), 1u32..4);
+    (any_plan(), rules, timeouts, flags).prop_map(|(mut plan, rules, timeouts, flags)| {
+        let count = u32::try_from(plan.nodes.len()).unwrap();
+        let tick = Bell::Zulu(0);
+        let rule = |(node, on, actions): (u32, u8, Vec<(u8, u32)>)| {
+            let (on, body) = match on {
+                0 => (On::Body(Body::Ping(0)), Body::Pong(0)),
+                1 => (On::Established, Body::Bulk(100)),
+                _ => (On::Bell(tick), Body::Ping(0)),
+            };
+            let action = |(action, n): (u8, u32)| match action {
+                0 if on != On::Established => Do::Close(n % count),
+                1 => Do::Connect(n % count),
+                2 | 3 => Do::Work(n.into()),
+                4 if n == 0 => Do::Exit,
+                _ => Do::Send(n % count, body),
+            };
+            (node % count, on, actions.into_iter().map(action).collect())
+        };
+        let ticks =
+            |node| [On::Boot, On::Bell(tick)].map(|on| (node, on, vec![Do::ArmRange(tick, 5, 60)]));
+        let rules = rules.into_iter().map(rule).chain((0..count).flat_map(ticks)).collect();
+        plan.config = erased(Config { rules, needs_majority: false });
+        plan.supervisor.restart_after = Some(Span::millis(7));
+        let (connections, drop_in_flight, power_off, cores) = flags;
+        for planned in &mut plan.faults {
+            if let (Fault::Crash(target), true) = (&planned.fault, power_off) {
+                planned.fault = Fault::PowerOff(target.clone());
+            }
+        }
+        let settings = plan.settings_mut();
+        (settings.drop_in_flight, settings.cpu.cores) = (drop_in_flight, cores);
+        let tcp = &mut settings.connections;
+        tcp.enabled = Some(connections);
+        (tcp.connect_timeout, tcp.user_timeout) = (timeouts.0 * 10, timeouts.1 * 10);
+        (tcp.max_retransmit_timeout, tcp.keepalive) = (timeouts.2, timeouts.3);
+        tcp.idle_timeout = timeouts.4.map(|span| span + Span::millis(5));
+        plan
+    })
+}
+
 /// What must be true of every record.
 fn check(plan: &Plan, record: &Record) -> Result<(), TestCaseError> {
     let (m, o) = (record.head.messages, record.head.operations);
@@ -462,6 +508,13 @@ proptest! {
         prop_assert_eq!(&again, &quiet, "twice the same");
         let twin = (TOWN.twins)(&plan, seed, &Watch::QUIET);
         prop_assert_eq!(twin.as_ref(), Ok(&quiet), "in lockstep the same");
+    }
+
+    #[test]
+    fn accounting_holds_with_connections_and_cores(plan in plan_with_settings(), seed: u64) {
+        let traced = (PUPPET.run)(&plan, seed, &Watch::TRACED);
+        prop_assert_eq!(traced.trace.broken_law(&traced.head.messages), None);
+        prop_assert_eq!(traced.head, (PUPPET.run)(&plan, seed, &Watch::QUIET).head);
     }
 
     /// A short trace is a part of the whole one, and says what it leaves out.

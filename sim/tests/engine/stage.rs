@@ -35,7 +35,7 @@ fn cast() -> Plan {
     )
 }
 
-fn obey(stage: &mut dyn Stage, command: &str) -> String {
+pub(crate) fn obey(stage: &mut dyn Stage, command: &str) -> String {
     let words: Vec<&str> = command.split_whitespace().collect();
     match stage.command(&words) {
         Ok(lines) => lines.join("\n"),

@@ -6,7 +6,6 @@ use rehearsal::scenarios::Loaded;
 use rehearsal::sim::catalog::Entry;
 use rehearsal::sim::plan::{Expect, Expectation, Plan, Watch};
 use rehearsal::sim::record::Record;
-use rehearsal::sim::simulation::Laws;
 use rehearsal::sim::time::Span;
 
 use crate::support::{bundled, plan_of, run, untraced};
@@ -69,7 +68,6 @@ fn all_expectations(entry: &Entry) -> Vec<Expectation> {
 fn check_observers(loaded: &Loaded) {
     let (name, mut plan) = (&loaded.name, shortened(loaded));
     plan.expectations.clear();
-    plan.laws = Laws::default();
     let plain = (loaded.entry.run)(&plan, SEED, &Watch::TRACED);
     plan.expectations = all_expectations(&loaded.entry);
     let watch = Watch { progress: Some(|_| ()), ..Watch::TRACED };

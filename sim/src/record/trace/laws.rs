@@ -62,10 +62,16 @@ fn needs_cause(kind: RowKind) -> bool {
     !matches!(kind, RowKind::Boot | RowKind::Call | RowKind::Fault | RowKind::Violation)
 }
 
+fn is_about_connection(row: &Row<'_>) -> bool {
+    row.kind == RowKind::Note && row.raw.starts_with("connection #")
+}
+
 /// Whether a row can have this cause.
 fn fits(row: &Row<'_>, cause: &Row<'_>) -> bool {
     let here = row.node == cause.node;
     match row.kind {
+        // A packet from the peer can cause it.
+        RowKind::Note if is_about_connection(row) => true,
         RowKind::Deliver | RowKind::Drop | RowKind::Refused => {
             let sent = matches!(cause.kind, RowKind::Send | RowKind::Duplicate);
             sent && row.stream == cause.stream && row.nth == cause.nth
@@ -93,7 +99,7 @@ fn fits(row: &Row<'_>, cause: &Row<'_>) -> bool {
                     | RowKind::Refused
                     | RowKind::Fault
             );
-            here && is_input
+            here && (is_input || is_about_connection(cause))
         }
     }
 }

@@ -20,6 +20,9 @@ impl<'a> dyn Engine<'a> + '_ {
         kind: &'static str,
     ) -> Option<Struck> {
         let hit = self.resolve_up(target, strike);
+        if let Fault::PowerOff(_) = self.plan().faults[self.faults().strikes[strike].fault].fault {
+            hit.iter().for_each(|id| self.lose_sockets(*id));
+        }
         hit.iter().for_each(|id| self.crash(*id));
         self.hold(strike, &hit);
         self.struck(kind, hit)
@@ -110,6 +113,7 @@ impl<'a> dyn Engine<'a> + '_ {
         world.causes(|causes| causes.harms(id));
         world.stands(id, Health::Down, standing);
         self.abandon_calls(id);
+        self.close_sockets(id);
     }
 
     /// A process ends itself, for this reason.
@@ -180,8 +184,8 @@ impl<'a> dyn Engine<'a> + '_ {
         let now = self.now();
         self.node_mut(id).pause(Some(now), now);
         self.unschedule_timers(id);
-        let ends = self.node_mut(id).stops_working(now);
-        self.unschedule(ends);
+        let events = self.node_mut(id).cores().map(|cores| cores.suspend(now));
+        events.into_iter().flatten().for_each(|event| self.cancel(event));
         let standing = self.node(id).standing();
         let world = self.world_mut();
         world.digest(Tag::Pause, u64::from(id.0), 0, 0);
@@ -206,18 +210,9 @@ impl<'a> dyn Engine<'a> + '_ {
         world.trace(RowKind::Fault, Some(id), || "goes on".to_owned());
         world.stands(id, Health::Up, standing);
         self.schedule_timers(id);
-        self.go_on_working(id);
+        self.work(id);
         self.go_on_syncing(id);
         self.take_inbox(id);
-    }
-
-    /// The processor goes on with what it works on.
-    pub(in crate::simulation) fn go_on_working(&mut self, id: NodeId) {
-        if let Some(left) = self.node(id).work_left() {
-            let now = self.now();
-            let ends = self.schedule(now.after(left), Due::Served(id));
-            self.node_mut(id).works(now, ends);
-        }
     }
 }
 

@@ -96,6 +96,9 @@ impl<'a> dyn Engine<'a> + '_ {
         if !begins.is_empty() {
             self.world_mut().trace(RowKind::Fault, None, || begins);
         }
+        if plan.settings().drop_in_flight {
+            self.drop_partitioned();
+        }
         if is_instant {
             return;
         }

@@ -17,7 +17,7 @@ pub(crate) struct Address {
 #[allow(clippy::cast_possible_truncation, reason = "the parts of two words")]
 impl Address {
     #[inline(always)]
-    pub(super) fn new(from: NodeId, to: NodeId, kind: u16, nth: u32) -> Address {
+    pub(crate) fn new(from: NodeId, to: NodeId, kind: u16, nth: u32) -> Address {
         let link = u64::from(from.0) << 32 | u64::from(to.0);
         Address { link, which: u64::from(nth) << 32 | u64::from(kind) << 16 }
     }

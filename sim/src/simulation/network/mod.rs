@@ -282,7 +282,9 @@ impl Network {
     }
 
     /// Changes something about some messages until the fault ends.
-    pub(crate) fn change(&mut self, fault: usize, scope: Scope, change: Change) {
+    pub(crate) fn change(&mut self, fault: usize, mut scope: Scope, change: Change) {
+        // Control packets have the kind after the protocol's last, which no list of kinds matches.
+        scope.kinds.iter_mut().for_each(|kinds| kinds.push(false));
         self.weather.begin((fault, None), scope, change);
         self.weather_changes();
     }

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::laws::{LinkLaw, WireLaw};
 use super::wire::Wire;
 use super::{Address, Drawn, Fate, Network, Scope};
+use crate::plan::Order;
 use crate::protocol::NodeId;
 use crate::random::KeyedPurpose;
 use crate::time::{SimTime, Span};
@@ -202,10 +203,19 @@ impl Network {
 
     /// Whether messages get from one node to another.
     pub(crate) fn reaches(&self, from: NodeId, to: NodeId) -> bool {
+        !self.is_partitioned(from, to) && !self.weather.clogs_all(from, to)
+    }
+
+    /// Whether a cut or the lack of a route separates two nodes.
+    pub(crate) fn is_partitioned(&self, from: NodeId, to: NodeId) -> bool {
         let (here, there) = (self.place(from), self.place(to));
-        !self.is_cut(from, to)
-            && !self.weather.clogs_all(from, to)
-            && (here == there || self.next(here, there).is_some())
+        self.is_cut(from, to) || (here != there && self.next(here, there).is_none())
+    }
+
+    /// Whether a link delivers any of the protocol's `kinds` of messages in order.
+    pub(crate) fn is_fifo(&self, from: NodeId, to: NodeId, kinds: usize) -> bool {
+        let order = |kind| self.laws.of(Address::new(from, to, kind, 0)).order;
+        (0..).take(kinds).any(|kind| order(kind) == Order::Fifo)
     }
 
     /// Lets the wires follow the weather; gives back those that send faster or slower from now on.

@@ -98,6 +98,13 @@ impl<E> Wheel<E> {
         self.places.iter().filter_map(|place| place.event.as_ref())
     }
 
+    /// The scheduled events with their handles, in storage order.
+    pub(crate) fn entries(&self) -> impl Iterator<Item = (Handle, &E)> {
+        (0..).zip(&self.places).filter_map(|(slot, place)| {
+            Some((Handle::new(slot, place.generation), place.event.as_ref()?))
+        })
+    }
+
     /// How many events there is room for without growing.
     #[cfg(test)]
     pub(crate) fn room(&self) -> usize {

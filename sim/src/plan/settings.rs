@@ -1,0 +1,75 @@
+//! Plan settings for connections and processing cost.
+
+use std::collections::BTreeMap;
+
+use crate::law::Law;
+use crate::time::Span;
+
+/// The settings returned by [`Plan::settings`](super::Plan::settings).
+#[derive(Clone, Debug, Default, PartialEq)]
+#[non_exhaustive]
+pub struct Settings {
+    /// The connection model.
+    pub connections: Connections,
+    /// Whether a partition also drops the messages that are in flight across it when it begins.
+    pub drop_in_flight: bool,
+    /// The default cores and message costs.
+    pub cpu: Cpu,
+    /// Replacements for `cpu`, by node name.
+    pub node_cpus: BTreeMap<String, Cpu>,
+}
+
+/// Settings of the TCP-like transport.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Connections {
+    /// Overrides [`Protocol::USES_CONNECTIONS`](crate::protocol::Protocol::USES_CONNECTIONS).
+    pub enabled: Option<bool>,
+    /// The time limit of a handshake.
+    pub connect_timeout: Span,
+    /// Closes a connection that carries no message for this long.
+    pub idle_timeout: Option<Span>,
+    /// Probes a peer that has been silent for this long.
+    pub keepalive: Option<Span>,
+    /// Aborts a connection whose outstanding data gets no acknowledgement for this long.
+    pub user_timeout: Span,
+    /// The first retransmission timeout, in addition to the round-trip time.
+    pub retransmit_timeout: Span,
+    /// The limit of the exponential retransmission backoff.
+    pub max_retransmit_timeout: Span,
+}
+
+impl Connections {
+    /// The shortest interval between keepalive probes or retransmission timeouts.
+    pub const MIN_TIMEOUT: Span = Span::millis(1);
+}
+
+impl Default for Connections {
+    fn default() -> Connections {
+        Connections {
+            enabled: None,
+            connect_timeout: Span::secs(3),
+            idle_timeout: None,
+            keepalive: None,
+            user_timeout: Span::secs(30),
+            retransmit_timeout: Span::millis(200),
+            max_retransmit_timeout: Span::secs(1),
+        }
+    }
+}
+
+/// The cores and message costs of a [`Processor`](super::Processor).
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct Cpu {
+    /// The number of inputs processed at the same time; at least 1.
+    pub cores: u32,
+    /// Processing time by message kind. It replaces the processor's `step` for that kind.
+    pub costs: BTreeMap<usize, Law>,
+}
+
+impl Default for Cpu {
+    fn default() -> Cpu {
+        Cpu { cores: 1, costs: BTreeMap::new() }
+    }
+}

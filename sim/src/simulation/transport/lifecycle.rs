@@ -1,0 +1,269 @@
+//! Opening and ending connections.
+
+use super::packets::Payload;
+use super::socket::{Segment, Socket, SocketId, State, Timeout};
+use crate::protocol::{ConnectionEvent, NodeId};
+use crate::simulation::engine::Engine;
+use crate::simulation::event::Due;
+use crate::simulation::parcels::DropReason;
+use crate::simulation::world::Tag;
+
+/// An event for a process, which is delivered once the transport's state is consistent.
+struct Notification {
+    node: NodeId,
+    peer: NodeId,
+    event: ConnectionEvent,
+    row: Option<u64>,
+}
+
+impl<'a> dyn Engine<'a> + '_ {
+    pub(in crate::simulation) fn connect(&mut self, node: NodeId, peer: NodeId) {
+        if self.world().transport.is_some() && node != peer {
+            self.open(node, peer);
+        }
+    }
+
+    /// Returns a node's current socket for a peer, and starts a handshake if there is none.
+    pub(super) fn open(&mut self, node: NodeId, peer: NodeId) -> SocketId {
+        let id = self.current_socket(node, peer).unwrap_or_else(|| {
+            self.transport().attempts += 1;
+            let number = self.transport().attempts;
+            let id = self.add_socket(node, peer, number);
+            self.trace_socket(id, |_| "connecting".to_owned());
+            self.transmit(id, Payload::Syn);
+            id
+        });
+        self.socket(id).is_in_use = true;
+        id
+    }
+
+    /// In a script, continues the handshakes that waited for a node's first boot.
+    pub(in crate::simulation) fn listen(&mut self, node: NodeId) {
+        for peer in self.all() {
+            if let Some(id) = self.current_socket(peer, node) {
+                self.transmit(id, Payload::Syn);
+            }
+        }
+    }
+
+    fn add_socket(&mut self, node: NodeId, peer: NodeId, number: u64) -> SocketId {
+        let now = self.now();
+        let socket = Socket { row: self.cause(), ..Socket::new(node, peer, number, now) };
+        let transport = self.transport();
+        let id = SocketId(transport.sockets.len());
+        transport.sockets.push(Some(Box::new(socket)));
+        transport.by_node[node.index()].insert(id);
+        transport.current[node.index()].insert(peer, id);
+        self.schedule_timeout(id);
+        self.start_retransmit_timer(id, now);
+        id
+    }
+
+    /// Answers the first SYN of `remote`. Simultaneous attempts merge into one connection. An older
+    /// connection is no longer used for new messages, but still delivers its data.
+    pub(super) fn accept(&mut self, remote: SocketId) {
+        let Socket { node: peer, peer: node, number, .. } = *self.socket(remote);
+        let (id, replaced) = match self.current_socket(node, peer) {
+            Some(id) if self.socket(id).remote.is_none() => {
+                self.trace_socket(id, |_| format!("merged into #{number} (simultaneous open)"));
+                (id, None)
+            }
+            old => {
+                let text = "replaced by a new connection";
+                let replaced = old.and_then(|id| self.report(id, ConnectionEvent::Reset, text));
+                (self.add_socket(node, peer, number), replaced)
+            }
+        };
+        self.socket(remote).remote = Some(id);
+        let socket = self.socket(id);
+        (socket.remote, socket.number, socket.received_syn) = (Some(remote), number, true);
+        self.transmit(id, Payload::SynAck);
+        self.notify(replaced);
+    }
+
+    /// Completes the handshake, unless it is complete.
+    pub(super) fn establish(&mut self, id: SocketId) {
+        let now = self.now();
+        let socket = self.socket(id);
+        if socket.state != State::Connecting {
+            return;
+        }
+        (socket.state, socket.is_in_use) = (State::Established, true);
+        (socket.waiting_since, socket.last_message) = (now, now);
+        let notification = self.report(id, ConnectionEvent::Established, "established");
+        self.resume_sending(id, usize::MAX);
+        self.schedule_timeout(id);
+        self.notify(notification);
+    }
+
+    pub(in crate::simulation) fn disconnect(&mut self, node: NodeId, peer: NodeId) {
+        if let Some(id) = self.current_socket(node, peer) {
+            self.trace_socket(id, |_| "closed".to_owned());
+            self.shut_down(id, ConnectionEvent::Closed);
+        }
+    }
+
+    /// Closes the sockets of a process that died, as its operating system would.
+    pub(in crate::simulation) fn close_sockets(&mut self, node: NodeId) {
+        for id in self.sockets_of(node) {
+            self.shut_down(id, ConnectionEvent::Reset);
+        }
+    }
+
+    /// Discards the sockets of a host that lost power. Their peers are left half-open.
+    pub(in crate::simulation) fn lose_sockets(&mut self, node: NodeId) {
+        for id in self.sockets_of(node) {
+            self.remove_socket(id, DropReason::Down, "the host that buffered it lost power");
+        }
+    }
+
+    fn sockets_of(&self, node: NodeId) -> Vec<SocketId> {
+        let transport = self.world().transport.iter();
+        transport.flat_map(|transport| &transport.by_node[node.index()]).copied().collect()
+    }
+
+    /// Ends the stream after the data that was sent. The peer then receives `event`.
+    fn shut_down(&mut self, id: SocketId, event: ConnectionEvent) {
+        match self.socket(id).state {
+            State::Connecting => {
+                self.remove_socket(id, DropReason::Loss, "the sender abandoned the handshake");
+            }
+            State::Established => {
+                self.detach(id);
+                self.socket(id).state = State::Closing;
+                self.send_segment(id, Segment::Fin(event));
+            }
+            State::Closing => {}
+        }
+    }
+
+    pub(super) fn receive_fin(&mut self, id: SocketId, event: ConnectionEvent) {
+        let remote = self.socket(id).remote;
+        if let Some(remote) = remote.filter(|remote| self.try_socket(*remote).is_some()) {
+            self.remove_socket(remote, DropReason::Refused, "its connection was closed");
+        }
+        let text = match event {
+            ConnectionEvent::Reset => "reset because the peer's process died",
+            _ => "closed by the peer",
+        };
+        self.abort(id, event, DropReason::Refused, text);
+    }
+
+    /// Handles a reset packet.
+    pub(super) fn reset(&mut self, id: SocketId) {
+        let Some(socket) = self.try_socket(id) else { return };
+        if socket.remote.is_some() {
+            return self.abort(id, ConnectionEvent::Reset, DropReason::Refused, "reset");
+        }
+        let (node, backlog) = (socket.node, std::mem::take(&mut socket.backlog));
+        let incarnation = self.node(node).incarnation();
+        let mut refused = Vec::new();
+        for (segment, _) in backlog.into_values() {
+            let Segment::Message(message) = segment else { continue };
+            let at = self.world().parcels.address(message);
+            refused.push((at, self.quote_parcel(message)));
+            self.drop_parcel(message, DropReason::Refused, "connection refused");
+            self.world_mut().causes(|causes| causes.refuses(at));
+        }
+        self.abort(id, ConnectionEvent::Refused, DropReason::Refused, "refused");
+        for (at, quote) in refused {
+            if !self.world().stopped {
+                self.refused(at, incarnation, quote);
+            }
+        }
+    }
+
+    /// Ensures that the socket's timer fires no later than its next timeout.
+    pub(super) fn schedule_timeout(&mut self, id: SocketId) {
+        let (now, settings) = (self.now(), self.transport().settings);
+        let socket = self.socket(id);
+        let Some((at, _)) = socket.next_timeout(&settings) else { return };
+        let timer = socket.timeout_timer;
+        if timer.is_none_or(|(scheduled, _)| at < scheduled) {
+            self.unschedule(timer.map(|(_, handle)| handle));
+            let handle = self.schedule(at.max(now), Due::SocketTimeout(id));
+            self.socket(id).timeout_timer = Some((at, handle));
+        }
+    }
+
+    pub(in crate::simulation) fn timeout_timer_fires(&mut self, id: SocketId) {
+        let (now, settings) = (self.now(), self.transport().settings);
+        let socket = self.socket(id);
+        socket.timeout_timer = None;
+        let Some((_, timeout)) = socket.next_timeout(&settings).filter(|(at, _)| *at <= now) else {
+            return self.schedule_timeout(id);
+        };
+        let Socket { row, last_drop, .. } = *socket;
+        self.set_cause(row);
+        match timeout {
+            Timeout::Connect => {
+                self.abort(id, ConnectionEvent::ConnectTimeout, last_drop, "handshake timed out");
+            }
+            Timeout::User => {
+                let text = "timed out with unacknowledged data";
+                self.abort(id, ConnectionEvent::TimedOut, last_drop, text);
+            }
+            Timeout::Idle => {
+                let notification = self.report(id, ConnectionEvent::IdleTimeout, "idle timeout");
+                self.shut_down(id, ConnectionEvent::Closed);
+                self.notify(notification);
+            }
+            Timeout::Keepalive => self.send_segment(id, Segment::Keepalive),
+        }
+    }
+
+    /// Removes a socket and notifies its process.
+    fn abort(&mut self, id: SocketId, event: ConnectionEvent, reason: DropReason, text: &str) {
+        let notification = self.report(id, event, text);
+        self.remove_socket(id, reason, &format!("connection {text}"));
+        self.notify(notification);
+    }
+
+    /// Stops using a socket for new messages.
+    fn detach(&mut self, id: SocketId) {
+        let Socket { node, peer, .. } = *self.socket(id);
+        if self.current_socket(node, peer) == Some(id) {
+            self.transport().current[node.index()].remove(&peer);
+        }
+    }
+
+    /// Removes a socket and drops the messages that it buffers. Its packets stay in flight.
+    fn remove_socket(&mut self, id: SocketId, reason: DropReason, text: &str) {
+        self.detach(id);
+        let transport = self.transport();
+        let socket = transport.sockets[id.0].take().expect("the socket exists");
+        transport.by_node[socket.node.index()].remove(&id);
+        self.unschedule(socket.retransmit_timer);
+        self.unschedule(socket.timeout_timer.map(|(_, handle)| handle));
+        let backlog = socket.backlog.values().map(|(segment, _)| segment);
+        for segment in backlog.chain(socket.reorder_buffer.values()) {
+            if let Segment::Message(message) = segment {
+                self.drop_parcel(*message, reason, text);
+            }
+        }
+    }
+
+    /// Traces an event. Returns a notification if the process is using the socket.
+    fn report(&mut self, id: SocketId, event: ConnectionEvent, text: &str) -> Option<Notification> {
+        self.trace_socket(id, |_| text.to_owned());
+        let Socket { node, peer, row, is_in_use, .. } = *self.socket(id);
+        let is_current = self.current_socket(node, peer) == Some(id);
+        (is_current && is_in_use).then_some(Notification { node, peer, event, row })
+    }
+
+    fn notify(&mut self, notification: Option<Notification>) {
+        let Some(Notification { node, peer, event, row }) = notification else { return };
+        let metric = match event {
+            ConnectionEvent::Established => "connections_established",
+            ConnectionEvent::Refused => "connections_refused",
+            ConnectionEvent::Reset => "connections_reset",
+            ConnectionEvent::Closed | ConnectionEvent::IdleTimeout => "connections_closed",
+            ConnectionEvent::ConnectTimeout | ConnectionEvent::TimedOut => "connections_timed_out",
+        };
+        let world = self.world_mut();
+        world.count(metric, 1);
+        world.digest(Tag::Connection, u64::from(node.0), u64::from(peer.0), event as u64);
+        self.set_cause(row);
+        self.connection_event(node, peer, event);
+    }
+}

@@ -1,0 +1,127 @@
+//! A TCP-like transport on top of the datagram network.
+//!
+//! A connection is a pair of sockets. They exchange packets, which cross the network as parcels and
+//! are subject to all its faults. The message itself stays in a stationary parcel, and counts as in
+//! flight until it is delivered or its connection ends.
+//!
+//! The simulator knows which packets are lost, so a segment has exactly one owner: the sender's
+//! backlog, a packet, or the receiver's reorder buffer. Acknowledgements travel as packets only
+//! during the handshake and loss recovery, where their timing matters.
+
+mod delivery;
+mod lifecycle;
+mod packets;
+mod socket;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use self::packets::Packet;
+use self::socket::Socket;
+pub(super) use self::socket::SocketId;
+use super::engine::Engine;
+use super::links::Counters;
+use super::world::Words;
+use crate::plan::{Connections, Plan};
+use crate::protocol::{ConnectionEvent, Input, NodeId, Protocol};
+use crate::record::RowKind;
+
+/// All connections of a run.
+#[derive(Debug)]
+pub(crate) struct Transport {
+    settings: Connections,
+    /// IDs are never reused, so a late packet cannot reach a newer socket.
+    sockets: Vec<Option<Box<Socket>>>,
+    by_node: Vec<BTreeSet<SocketId>>,
+    /// For each node, the socket on which it sends to each peer.
+    current: Vec<BTreeMap<NodeId, SocketId>>,
+    /// The number of connection attempts so far.
+    attempts: u64,
+    /// The packets in the network, by parcel number.
+    packets: Vec<Option<Packet>>,
+    /// Packets sent per link and kind, which key their random draws.
+    sent: Counters,
+    /// In a script, the packets that wait for a command, in send order.
+    parked: Vec<u32>,
+}
+
+impl Transport {
+    /// Returns `None` if connections are disabled.
+    pub(super) fn of(plan: &Plan, words: &Words) -> Option<Box<Transport>> {
+        let (settings, nodes) = (plan.settings().connections, plan.nodes.len());
+        if !settings.enabled.unwrap_or(words.uses_connections) {
+            return None;
+        }
+        Some(Box::new(Transport {
+            settings,
+            sockets: Vec::new(),
+            by_node: vec![BTreeSet::new(); nodes],
+            current: vec![BTreeMap::new(); nodes],
+            attempts: 0,
+            packets: Vec::new(),
+            sent: Counters::new(nodes, words.messages.len() + 1),
+            parked: Vec::new(),
+        }))
+    }
+}
+
+const EVENTS: [ConnectionEvent; 7] = [
+    ConnectionEvent::Established,
+    ConnectionEvent::Refused,
+    ConnectionEvent::ConnectTimeout,
+    ConnectionEvent::Reset,
+    ConnectionEvent::Closed,
+    ConnectionEvent::IdleTimeout,
+    ConnectionEvent::TimedOut,
+];
+
+/// Encodes an event for a node's input queue. [`Input`] cannot gain a variant, so the event is a
+/// refusal with a reserved kind, which is decoded before the protocol is called.
+pub(super) fn encode_event<P: Protocol>(peer: NodeId, event: ConnectionEvent) -> Input<P> {
+    Input::Refused { to: peer, kind: usize::MAX - event as usize, quote: 0 }
+}
+
+/// Returns the event that the kind of a refusal encodes, if any.
+pub(super) fn decode_event(kind: usize) -> Option<ConnectionEvent> {
+    EVENTS.get(usize::MAX - kind).copied()
+}
+
+impl<'a> dyn Engine<'a> + '_ {
+    fn transport(&mut self) -> &mut Transport {
+        self.world_mut().transport.as_mut().expect("connections are enabled")
+    }
+
+    fn try_socket(&mut self, id: SocketId) -> Option<&mut Socket> {
+        self.transport().sockets[id.0].as_deref_mut()
+    }
+
+    fn socket(&mut self, id: SocketId) -> &mut Socket {
+        self.try_socket(id).expect("the socket exists")
+    }
+
+    fn current_socket(&self, node: NodeId, peer: NodeId) -> Option<SocketId> {
+        self.world().transport.as_ref()?.current[node.index()].get(&peer).copied()
+    }
+
+    /// The trace row that causes whatever happens next.
+    fn cause(&self) -> Option<u64> {
+        self.world().tracer.as_ref()?.causes.now()
+    }
+
+    fn set_cause(&mut self, row: Option<u64>) {
+        self.world_mut().causes(|causes| causes.go_on(row));
+    }
+
+    /// Adds a trace row about a socket.
+    fn trace_socket(&mut self, id: SocketId, text: impl FnOnce(&Self) -> String) {
+        let Some(row) = self.world().tracer.as_ref().map(super::trace::Tracer::next) else {
+            return;
+        };
+        let text = text(self);
+        let socket = self.socket(id);
+        socket.row = Some(row);
+        let Socket { node, peer, number, .. } = *socket;
+        self.world_mut().trace(RowKind::Note, Some(node), || {
+            format!("connection #{number} with {peer:?}: {text}")
+        });
+    }
+}

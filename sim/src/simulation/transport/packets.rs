@@ -1,0 +1,214 @@
+//! Packets: handing them to the network, and handling their arrival or loss.
+
+use super::Transport;
+use super::socket::{Segment, Socket, SocketId, State};
+use crate::protocol::{ConnectionEvent, NodeId};
+use crate::simulation::engine::Engine;
+use crate::simulation::network::{Address, Fate};
+use crate::simulation::parcels::{DropReason, Parcels};
+use crate::time::{SimTime, Span};
+
+/// The size of a packet without a message: an IPv4 and a TCP header.
+const HEADER_BYTES: u32 = 40;
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Payload {
+    Syn,
+    SynAck,
+    Ack,
+    /// Requests an acknowledgement, like the retransmission of a segment that did arrive.
+    Probe,
+    Reset,
+    /// A segment and its sequence number.
+    Data(u64, Segment),
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Packet {
+    /// The sending socket. A reset has none, and names the socket that it rejects.
+    socket: SocketId,
+    /// The receiving socket, if the sender knew it.
+    to: Option<SocketId>,
+    payload: Payload,
+    sent: SimTime,
+    cause: Option<u64>,
+}
+
+impl Payload {
+    fn message(self) -> Option<u32> {
+        match self {
+            Payload::Data(_, Segment::Message(message)) => Some(message),
+            _ => None,
+        }
+    }
+}
+
+impl Transport {
+    /// In a script, the packets that wait for a command, with the addresses of their messages.
+    pub(in crate::simulation) fn parked(&self, parcels: &Parcels) -> Vec<(u32, Address)> {
+        let entry = |packet: &u32| (*packet, parcels.address(self.message_in(*packet)));
+        self.parked.iter().map(entry).collect()
+    }
+
+    pub(in crate::simulation) fn message_in(&self, parked: u32) -> u32 {
+        let packet = self.packets[parked as usize];
+        packet.and_then(|packet| packet.payload.message()).expect("only messages are parked")
+    }
+}
+
+impl<'a> dyn Engine<'a> + '_ {
+    /// Sends a packet. This never calls the protocol or removes a socket.
+    pub(super) fn transmit(&mut self, id: SocketId, payload: Payload) {
+        let Socket { node, peer, remote, .. } = *self.socket(id);
+        let (sent, cause) = (self.now(), self.cause());
+        self.send_packet(node, peer, Packet { socket: id, to: remote, payload, sent, cause });
+    }
+
+    fn send_packet(&mut self, from: NodeId, to: NodeId, packet: Packet) {
+        let world = self.world();
+        let message = packet.payload.message();
+        let (kind, bytes) = match message {
+            Some(message) => (world.parcels.address(message).kind(), world.parcels.bytes(message)),
+            None => (world.words.messages.len(), HEADER_BYTES),
+        };
+        let is_scripted = world.by_hand && !world.network.is_cut(from, to);
+        let kind = u16::try_from(kind).expect("a protocol has few kinds of messages");
+        let (nth, _) = self.transport().sent.raise(from.0, to.0, kind);
+        let number = self.add_packet(Address::new(from, to, kind, nth), bytes);
+        let transport = self.transport();
+        if transport.packets.len() <= number as usize {
+            transport.packets.resize(number as usize + 1, None);
+        }
+        transport.packets[number as usize] = Some(packet);
+        match (is_scripted, message) {
+            (false, _) => self.depart(number, Fate::Undecided),
+            (true, Some(_)) => transport.parked.push(number),
+            (true, None) => self.schedule_packet(packet.sent, number),
+        }
+    }
+
+    fn take_packet(&mut self, number: u32) -> (Address, Packet) {
+        let (at, _) = self.world_mut().parcels.remove(number);
+        let transport = self.transport();
+        transport.parked.retain(|parked| *parked != number);
+        (at, transport.packets[number as usize].take().expect("the parcel is a packet"))
+    }
+
+    pub(in crate::simulation) fn packet_lost(
+        &mut self,
+        number: u32,
+        reason: DropReason,
+        text: &str,
+    ) {
+        let (_, packet) = self.take_packet(number);
+        let id = packet.socket;
+        if self.try_socket(id).is_none() {
+            if let Some(message) = packet.payload.message() {
+                self.drop_parcel(message, reason, text);
+            }
+            return;
+        }
+        if !matches!(packet.payload, Payload::Ack | Payload::Reset) {
+            self.socket(id).last_drop = reason;
+            let step = self.cause();
+            self.set_cause(packet.cause);
+            self.trace_socket(id, |engine| {
+                format!("packet with {} dropped ({text})", engine.packet_name(packet.payload))
+            });
+            self.set_cause(step);
+        }
+        if let Payload::Data(sequence, segment) = packet.payload {
+            self.socket(id).backlog.insert(sequence, (segment, true));
+            self.start_retransmit_timer(id, packet.sent);
+        }
+    }
+
+    pub(in crate::simulation) fn packet_arrives(&mut self, number: u32) {
+        let host = self.world().parcels.address(number).to();
+        let is_up = self.node(host).is_up();
+        if !is_up && self.is_off(host) {
+            return self.packet_lost(number, DropReason::Down, "the receiver's host is down");
+        }
+        let (at, mut packet) = self.take_packet(number);
+        let now = self.now();
+        self.set_cause(packet.cause);
+        let awaits_boot = !is_up && self.node(host).incarnation() == 0;
+        let sender = self.try_socket(packet.socket);
+        match (packet.payload, sender) {
+            (Payload::Reset, _) => return self.reset(packet.socket),
+            (Payload::Syn, None) => return,
+            // A script boots nodes one by one. The SYN is sent again when this one boots.
+            (Payload::Syn, _) if awaits_boot => return,
+            (Payload::Syn, Some(sender)) if sender.remote.is_none() && is_up => {
+                return self.accept(packet.socket);
+            }
+            (_, Some(sender)) => {
+                sender.round_trip = Span(now.since(packet.sent).0.saturating_mul(2));
+                packet.to = sender.remote;
+            }
+            (_, None) => {}
+        }
+        let Some(id) = packet.to.filter(|id| self.try_socket(*id).is_some()) else {
+            return self.reject(at, packet);
+        };
+        let socket = self.socket(id);
+        socket.last_received = now;
+        match packet.payload {
+            Payload::Syn => self.transmit(id, Payload::SynAck),
+            Payload::SynAck => {
+                self.transmit(id, Payload::Ack);
+                self.establish(id);
+            }
+            Payload::Ack if socket.state == State::Connecting => self.establish(id),
+            Payload::Ack => self.recover(id),
+            Payload::Probe => self.acknowledge(id),
+            Payload::Data(sequence, segment) => self.receive(id, sequence, segment),
+            Payload::Reset => unreachable!("a reset is handled above"),
+        }
+    }
+
+    /// Answers a packet for which the host has no socket with a reset.
+    fn reject(&mut self, at: Address, packet: Packet) {
+        if let Some(message) = packet.payload.message() {
+            self.drop_parcel(message, DropReason::Refused, "the receiver has no such connection");
+        }
+        if self.try_socket(packet.socket).is_none() {
+            return;
+        }
+        if let Payload::Data(..) = packet.payload {
+            self.miss_ack(packet.socket);
+        }
+        let reset = Packet { payload: Payload::Reset, sent: self.now(), ..packet };
+        self.send_packet(at.to(), at.from(), reset);
+    }
+
+    /// Takes the message out of a parked packet for a script to drop. A connection loses data only
+    /// by failing, so both ends are reset.
+    pub(in crate::simulation) fn break_connection(&mut self, parked: u32) -> u32 {
+        let message = self.transport().message_in(parked);
+        let (at, packet) = self.take_packet(parked);
+        for socket in [packet.socket].into_iter().chain(packet.to) {
+            let reset = Packet { socket, payload: Payload::Reset, sent: self.now(), ..packet };
+            // The reset comes from outside the network, so no cut applies.
+            self.send_packet(at.from(), at.from(), reset);
+        }
+        message
+    }
+
+    pub(super) fn packet_name(&self, payload: Payload) -> String {
+        let name = match payload {
+            Payload::Syn => "SYN",
+            Payload::SynAck => "SYN-ACK",
+            Payload::Ack => "ACK",
+            Payload::Probe => "unacknowledged data",
+            Payload::Reset | Payload::Data(_, Segment::Fin(ConnectionEvent::Reset)) => "RST",
+            Payload::Data(_, Segment::Fin(_)) => "FIN",
+            Payload::Data(_, Segment::Keepalive) => "keepalive",
+            Payload::Data(_, Segment::Message(message)) => {
+                let at = self.world().parcels.address(message);
+                return format!("{}#{}", self.world().words.messages[at.kind()], at.nth());
+            }
+        };
+        name.to_owned()
+    }
+}
