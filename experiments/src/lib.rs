@@ -148,8 +148,8 @@ pub mod prelude {
     pub use rehearsal_sim::law::{Law, Sampler};
     pub use rehearsal_sim::plan::{Plan, Watch};
     pub use rehearsal_sim::protocol::{
-        self, Boot, Explorable, Input, Kinds, NoConfig, NodeId, Probe, Protocol, Reach, Remark,
-        RoleInfo, Standing, Survivor, explorable,
+        self, Boot, ConnectionEvent, Explorable, Input, Kinds, NoConfig, NodeId, Probe, Protocol,
+        Reach, Remark, RoleInfo, Standing, Survivor, explorable,
     };
     // For their methods.
     pub use rehearsal_sim::protocol::{Config as _, Message as _, Role as _};

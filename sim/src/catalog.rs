@@ -123,6 +123,7 @@ pub const WORLD_METRICS: &[&str] = &[
     "restarts",
     "retransmissions",
     "slow_windows",
+    "stale_deliveries",
     "timers_fired",
     "unavailable_ns",
     "writes_failed",

@@ -156,6 +156,10 @@ impl<'a> dyn Engine<'a> + '_ {
                 }
                 Segment::Message(message) => {
                     socket.last_message = now;
+                    let Socket { node, peer, .. } = *socket;
+                    if self.current_socket(node, peer) != Some(id) {
+                        self.world_mut().count("stale_deliveries", 1);
+                    }
                     self.land_parcel(message);
                 }
             }
