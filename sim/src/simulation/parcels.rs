@@ -205,7 +205,7 @@ impl<'a> dyn Engine<'a> + '_ {
         match way {
             Way::Cut => self.drop_parcel(number, DropReason::Cut, CUT),
             Way::Nowhere => {
-                self.drop_parcel(number, DropReason::NoRoute, "no route leads to the receiver")
+                self.drop_parcel(number, DropReason::NoRoute, "no route leads to the receiver");
             }
             Way::Clogged => {
                 parcel.stage = Stage::Clogged;
@@ -220,7 +220,7 @@ impl<'a> dyn Engine<'a> + '_ {
                     self.schedule_wire(wire);
                 }
                 Sent::Overflows => {
-                    self.drop_parcel(number, DropReason::Overflow, "the queue of the link is full")
+                    self.drop_parcel(number, DropReason::Overflow, "the queue of the link is full");
                 }
             },
         }
@@ -241,7 +241,7 @@ impl<'a> dyn Engine<'a> + '_ {
                 self.queue_parcel(arrival, number);
             }
             (Fate::Arrives(arrival), None) if parcel.is_packet => {
-                self.schedule_packet(arrival, number)
+                self.schedule_packet(arrival, number);
             }
             (Fate::Arrives(arrival), None) => {
                 let Parcel { at, sent, .. } = world.parcels.take(number);

@@ -6,6 +6,7 @@ mod cores;
 mod disk_faults;
 mod disks;
 mod draws;
+mod embedded;
 mod expectations;
 mod faults;
 mod identities;

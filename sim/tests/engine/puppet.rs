@@ -47,7 +47,7 @@ kinds!(Bell { Zulu, Alpha });
 
 /// Fields are read by their `Debug` form only.
 #[allow(dead_code)]
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum Event {
     Booted {
         clock: u64,

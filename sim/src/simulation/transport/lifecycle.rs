@@ -9,6 +9,7 @@ use crate::simulation::parcels::DropReason;
 use crate::simulation::world::Tag;
 
 /// An event for a process, which is delivered once the transport's state is consistent.
+#[derive(Clone, Copy)]
 struct Notification {
     node: NodeId,
     peer: NodeId,

@@ -121,7 +121,7 @@ impl<'a> dyn Engine<'a> + '_ {
         socket.row = Some(row);
         let Socket { node, peer, number, .. } = *socket;
         self.world_mut().trace(RowKind::Note, Some(node), || {
-            format!("connection #{number} with {peer:?}: {text}")
+            format!("connection #{number}: {text} (peer {peer:?})")
         });
     }
 }

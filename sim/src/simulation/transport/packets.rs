@@ -113,7 +113,7 @@ impl<'a> dyn Engine<'a> + '_ {
             let step = self.cause();
             self.set_cause(packet.cause);
             self.trace_socket(id, |engine| {
-                format!("packet with {} dropped ({text})", engine.packet_name(packet.payload))
+                format!("{} dropped in transit: {text}", engine.packet_name(packet.payload))
             });
             self.set_cause(step);
         }
