@@ -11,6 +11,7 @@ const TOPICS: &[&str] = &[
     "bank",
     "chandy-lamport",
     "clock-sync",
+    "connections",
     "consensus",
     "controller",
     "counter",

@@ -13,3 +13,4 @@ mod merging;
 mod mutated_inputs;
 mod quantities;
 mod ranges;
+mod settings;
