@@ -186,7 +186,7 @@ fn a_partition_can_drop_what_is_in_flight() {
         plan.settings_mut().connections.enabled = Some(connections);
         let losses = |plan: &Plan| {
             let metrics = run(plan).head.metrics;
-            (metrics["messages_cut"], metrics["retransmissions"])
+            (metrics["messages_cut"], metrics["packets_retransmitted"])
         };
         assert_eq!(losses(&plan), (0, 0));
         plan.settings_mut().drop_in_flight = true;

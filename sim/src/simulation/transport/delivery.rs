@@ -50,7 +50,7 @@ impl<'a> dyn Engine<'a> + '_ {
     }
 
     fn retransmit(&mut self, id: SocketId, payload: Payload) {
-        self.world_mut().count("retransmissions", 1);
+        self.world_mut().count("packets_retransmitted", 1);
         self.trace_socket(id, |engine| format!("retransmits {}", engine.packet_name(payload)));
         self.transmit(id, payload);
     }
