@@ -7,6 +7,7 @@ pub(crate) mod axis;
 mod bands;
 pub(crate) mod bars;
 mod figure;
+pub(crate) mod graph;
 pub(crate) mod lanes;
 pub(crate) mod legend;
 mod quantity;

@@ -1,5 +1,6 @@
 //! The plots of a run. A plot that is listed here appears in the report and in the export.
 
+mod calls;
 pub(crate) mod latency;
 mod nodes;
 mod operators;
@@ -36,6 +37,10 @@ plots! {
     BeforeReplay "latency" "Latency" latency::over_time;
     BeforeReplay "ages" "End-to-end latency" latency::end_to_end;
     BeforeReplay "percentiles" "Latency by percentile" latency::by_percentile;
+    BeforeReplay "call-graph" "Call graph" calls::graph;
+    BeforeReplay "goodput" "Goodput and offered load" calls::goodput;
+    BeforeReplay "amplification" "Retry amplification" calls::amplification;
+    BeforeReplay "slowest" "Slowest request" calls::slowest;
     AfterReplay "queues" "Queue length by node" nodes::queues;
     AfterReplay "shares" "Load distribution" nodes::shares;
     AfterReplay "courses" "Operator metrics" operators::draw;

@@ -38,7 +38,7 @@ pub(super) fn draw(record: &Record) -> Vec<Figure> {
         return figures;
     }
     for course in record.courses.iter().filter(|course| course.percentile.is_none()) {
-        if !is_throughput(course) {
+        if !is_throughput(course) && !super::calls::is_drawn_here(course) {
             figures.extend(figure(record, course));
         }
         let (name, lanes) = (format!("replayed_{}", course.name), course.again.clone());
