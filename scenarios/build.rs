@@ -26,6 +26,7 @@ const TOPICS: &[&str] = &[
     "ping",
     "primary-backup",
     "raft",
+    "services",
     "shared-set",
     "streams",
     "transfer",

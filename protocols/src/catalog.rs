@@ -12,7 +12,7 @@ use rehearsal_sim::catalog::Entry;
 /// Every bundled protocol, in the order of `rehearsal list protocols`.
 pub const CATALOG: &[Entry] = &ENTRIES;
 
-static ENTRIES: [Entry; 23] = [
+static ENTRIES: [Entry; 24] = [
     consensus::RAFT,
     consensus::RAFT_LOG,
     consensus::MULTI_PAXOS,
@@ -31,6 +31,7 @@ static ENTRIES: [Entry; 23] = [
     coordination::CONTROLLER,
     balancing::KEY_PLACEMENT,
     balancing::LOAD_BALANCING,
+    balancing::SERVICES,
     streaming::DATAFLOW,
     streaming::CHANDY_LAMPORT,
     basics::RPC,

@@ -7,7 +7,7 @@
 
 pub mod catalog;
 
-pub use rehearsal_protocols_balancing::{key_placement, load_balancing};
+pub use rehearsal_protocols_balancing::{key_placement, load_balancing, services};
 pub use rehearsal_protocols_basics::{canary, clock_sync, lessons, ping, transfer};
 pub use rehearsal_protocols_common::events;
 pub use rehearsal_protocols_consensus::{invariants, multi_paxos, naive_broadcast, paxos, raft};

@@ -183,6 +183,11 @@ fn contexts() -> Vec<(&'static str, &'static str, Value)> {
         ("raft", "fault", json!([{ "at": "300ms" }])),
         ("raft", "fault", json!([{ "at": "300ms", "for": "10ms" }])),
         ("raft", "fault", json!([{ "on": { "rank": "leader" }, "crash": "it" }])),
+        (
+            "services",
+            "services",
+            json!({ "graph": { "a": { "calls": [{ "to": "b" }] }, "b": { "store": "optimistic" } } }),
+        ),
         ("ping", "workload", json!({ "think": "100ms" })),
         ("ping", "workload", json!({ "rate": "20/s", "pattern": { "bursts": [phase, phase] } })),
         (

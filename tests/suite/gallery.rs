@@ -27,13 +27,13 @@ fn every_famous_demo_is_there() {
         numbered("P", &(1..=6).collect::<Vec<_>>()),
         numbered("R", &(1..=14).collect::<Vec<_>>()),
         numbered("S", &(1..=8).collect::<Vec<_>>()),
-        numbered("L", &[1, 2, 3, 4, 8, 9]),
+        numbered("L", &(1..=12).collect::<Vec<_>>()),
         numbered("H", &[1, 2]),
     ];
     let wanted: BTreeSet<String> = wanted.concat().into_iter().collect();
     let found: BTreeSet<String> = gallery().demos.into_iter().map(|demo| demo.id).collect();
     assert_eq!(found, wanted);
-    assert_eq!(found.len(), 40);
+    assert_eq!(found.len(), 46);
 }
 
 /// Checks the runs that change a scenario and should still pass. No other test covers them.

@@ -28,6 +28,7 @@ mod reference;
 mod rehearsals;
 mod scenarios;
 mod scripts;
+mod services;
 mod shrink;
 mod support;
 mod swarm;

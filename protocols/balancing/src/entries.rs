@@ -6,3 +6,5 @@ use rehearsal_sim::catalog::Entry;
 pub static KEY_PLACEMENT: Entry = Entry::of::<crate::key_placement::KeyPlacement>();
 /// The `load-balancing` protocol.
 pub static LOAD_BALANCING: Entry = Entry::of::<crate::load_balancing::LoadBalancing>();
+/// The `services` protocol.
+pub static SERVICES: Entry = Entry::of::<crate::services::Services>();

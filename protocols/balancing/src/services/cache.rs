@@ -1,0 +1,113 @@
+//! One replica's cache, with a TTL, LRU eviction and leases.
+
+use std::collections::BTreeMap;
+
+use rehearsal_sim::mutant;
+use rehearsal_sim::time::LocalTime;
+
+use super::config::CacheConfig;
+use super::message::{Event, Value};
+use super::{Bug, Fx, after, uniform};
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct Cache {
+    entries: BTreeMap<u64, Entry>,
+    /// Keys by the sequence number of their last use.
+    recency: BTreeMap<u64, u64>,
+    /// For each key that is being fetched, the request that missed first. It holds the lease.
+    fetches: BTreeMap<u64, u64>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+struct Entry {
+    value: Option<Value>,
+    expires: LocalTime,
+    last_use: u64,
+}
+
+pub(super) enum Lookup {
+    Hit(Option<Value>),
+    Fetch,
+    /// Wait for this request's fetch.
+    Join(u64),
+}
+
+impl Cache {
+    pub(super) fn len(&self) -> usize {
+        self.entries.len()
+    }
+
+    pub(super) fn lookup(
+        &mut self,
+        config: &CacheConfig,
+        key: u64,
+        request: u64,
+        fx: &mut Fx<'_>,
+    ) -> Lookup {
+        let now = fx.now();
+        if let Some(entry) = self.remove(key).filter(|entry| now < entry.expires) {
+            fx.count("cache_hits", 1);
+            fx.note(Event::CacheHit { key, at: now });
+            let expires = mutant!(fx, Bug::HitExtendsTtl, entry.expires, after(now, config.ttl.hi));
+            self.insert(key, entry.value, expires);
+            return Lookup::Hit(entry.value);
+        }
+        fx.count("cache_misses", 1);
+        let first = *self.fetches.entry(key).or_insert(request);
+        if config.coalesce && first != request {
+            fx.count("coalesced", 1);
+            return Lookup::Join(first);
+        }
+        Lookup::Fetch
+    }
+
+    /// Ends a fetch, and returns whether its result may be cached.
+    pub(super) fn end_fetch(&mut self, config: &CacheConfig, key: u64, request: u64) -> bool {
+        let has_lease = self.fetches.get(&key) == Some(&request);
+        if has_lease {
+            self.fetches.remove(&key);
+        }
+        has_lease || !config.leases
+    }
+
+    pub(super) fn fill(
+        &mut self,
+        config: &CacheConfig,
+        key: u64,
+        value: Option<Value>,
+        missed: LocalTime,
+        fx: &mut Fx<'_>,
+    ) {
+        let expires = after(fx.now(), uniform(config.ttl.lo, config.ttl.hi, fx));
+        fx.note(Event::CacheFilled { key, expires, leased: config.leases.then_some(missed) });
+        self.remove(key);
+        self.insert(key, value, expires);
+        if self.len() > config.capacity as usize
+            && let Some((_, oldest)) = self.recency.pop_first()
+        {
+            self.entries.remove(&oldest);
+            fx.count("cache_evictions", 1);
+        }
+    }
+
+    pub(super) fn invalidate(&mut self, config: &CacheConfig, key: u64, fx: &mut Fx<'_>) {
+        fx.count("cache_invalidations", 1);
+        fx.note(Event::Invalidated { key, at: fx.now() });
+        self.remove(key);
+        if config.leases && mutant!(fx, Bug::LeaseSurvivesInvalidation, true, false) {
+            self.fetches.remove(&key);
+        }
+    }
+
+    fn insert(&mut self, key: u64, value: Option<Value>, expires: LocalTime) {
+        let last_use = self.recency.last_key_value().map_or(0, |(newest, _)| newest + 1);
+        self.recency.insert(last_use, key);
+        self.entries.insert(key, Entry { value, expires, last_use });
+    }
+
+    fn remove(&mut self, key: u64) -> Option<Entry> {
+        let entry = self.entries.remove(&key)?;
+        self.recency.remove(&entry.last_use);
+        Some(entry)
+    }
+}

@@ -1,0 +1,348 @@
+//! A node's outgoing calls.
+//!
+//! A *call* has one *branch* for each replica of its fan-out, and a branch has one *attempt* for the
+//! first request and for each retry or hedge. Attempts are never cancelled: those that are no longer
+//! needed still load the callee, and their outcomes still reach the breaker and the throttle.
+
+use std::collections::VecDeque;
+
+use rehearsal_sim::mutant;
+use rehearsal_sim::protocol::{Input, Kinds, NodeId};
+use rehearsal_sim::time::{LocalTime, Span};
+use rehearsal_sim::view::View;
+
+use super::config::{Edge, StoreKind};
+use super::message::{Event, Message, Mode, Status, Timer};
+use super::operation::{Kind, Operation};
+use super::timing::{Phase, Timing};
+use super::upstream::Upstream;
+use super::{Bug, Fx, Services, after, retry};
+use crate::load_balancing::Slots;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Call {
+    /// Identifies the request or workload operation that waits for the call.
+    pub(super) owner: u64,
+    pub(super) edge: usize,
+    pub(super) operation: Operation,
+    pub(super) deadline: Option<LocalTime>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Completion {
+    pub(super) call: Call,
+    pub(super) status: Status,
+    pub(super) timing: Timing,
+}
+
+/// The results so far of a call with several branches.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+struct FanOut {
+    succeeded: Vec<NodeId>,
+    failed: u32,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+struct Branch {
+    call: Call,
+    /// The ID of the [`FanOut`], and this branch's first replica.
+    fan_out: Option<(u64, u32)>,
+    started: LocalTime,
+    previous_replica: Option<u32>,
+    previous_delay: Span,
+    sent: u32,
+    outstanding: u32,
+    retries: u32,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+struct Attempt {
+    branch: u64,
+    edge: usize,
+    replica: u32,
+    generation: u32,
+    sent: LocalTime,
+    expires: LocalTime,
+    mode: Mode,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Caller {
+    /// The node's own service; `None` for a client.
+    service: Option<usize>,
+    upstreams: Vec<Upstream>,
+    fan_outs: Slots<FanOut>,
+    branches: Slots<Branch>,
+    attempts: Slots<Attempt>,
+    /// Completed calls, which the node handles before its step ends.
+    pub(super) completed: VecDeque<Completion>,
+}
+
+impl Caller {
+    pub(super) fn new(service: Option<usize>, fx: &mut Fx<'_>) -> Caller {
+        let name = service.map_or("clients", |service| &fx.config().graph.names[service]);
+        let edges = fx.config().edges(service).iter().enumerate();
+        Caller {
+            service,
+            upstreams: edges.map(|(edge, config)| Upstream::new(name, edge, config, fx)).collect(),
+            fan_outs: Slots::new(fx.incarnation()),
+            branches: Slots::new(fx.incarnation()),
+            attempts: Slots::new(fx.incarnation()),
+            completed: VecDeque::new(),
+        }
+    }
+
+    fn config<'a>(&self, edge: usize, fx: &Fx<'a>) -> &'a Edge {
+        &fx.config().edges(self.service)[edge]
+    }
+
+    pub(super) fn start(&mut self, mut call: Call, fx: &mut Fx<'_>) {
+        let config = self.config(call.edge, fx);
+        let own_deadline = config.deadline.map(|limit| after(fx.now(), limit));
+        call.deadline = call.deadline.into_iter().chain(own_deadline).min();
+        let upstream = &mut self.upstreams[call.edge];
+        fx.sum_of(&upstream.label, "edge_calls", config.fan_out.into());
+        fx.count("calls", config.fan_out.into());
+        let fan_out = (config.fan_out > 1).then(|| {
+            let first = upstream.pick(call.operation.key, None, fx).unwrap_or(0);
+            (self.fan_outs.insert(FanOut::default()), first)
+        });
+        for index in 0..config.fan_out {
+            self.upstreams[call.edge].earn_budget(fx);
+            let id = self.branches.insert(Branch {
+                call,
+                fan_out: fan_out.map(|(id, first)| (id, first + index)),
+                started: fx.now(),
+                previous_replica: None,
+                previous_delay: Span::ZERO,
+                sent: 0,
+                outstanding: 0,
+                retries: 0,
+            });
+            if let Some(delay) = config.hedge_after {
+                fx.arm(Timer::Hedge(id), delay);
+            }
+            self.attempt(id, fx);
+        }
+    }
+
+    pub(super) fn step(&mut self, input: Input<Services>, fx: &mut Fx<'_>) {
+        match input {
+            Input::Message { body: Message::Response { id, status, timing }, .. } => match status {
+                Status::Version(version) => self.write_if(id, version, fx),
+                _ if self.attempts.has(id) => self.end_attempt(id, status, timing, fx),
+                _ => fx.count("late_responses", 1),
+            },
+            Input::Message { from, body: Message::Load { requests } } => {
+                self.upstreams.iter_mut().for_each(|one| one.on_load_report(from, requests));
+            }
+            Input::Refused { kind, quote, .. } if Message::KINDS[kind] == "Request" => {
+                self.end_attempt(quote, Status::Error, Timing::default(), fx);
+            }
+            Input::Timer(Timer::Timeout(id)) => {
+                fx.count("timeouts", 1);
+                self.end_attempt(id, Status::Error, Timing::default(), fx);
+            }
+            Input::Timer(Timer::Retry(id)) if self.is_needed(id) => self.attempt(id, fx),
+            Input::Timer(Timer::Retry(id)) => self.fail(id, fx),
+            Input::Timer(Timer::Hedge(id)) if self.is_needed(id) => self.hedge(id, fx),
+            _ => {}
+        }
+    }
+
+    /// Fails the attempts that were sent over a connection that has ended.
+    pub(super) fn on_disconnect(&mut self, peer: NodeId, fx: &mut Fx<'_>) {
+        let is_lost =
+            |attempt: &Attempt| self.upstreams[attempt.edge].node(attempt.replica) == peer;
+        let lost = self.attempts.iter().filter_map(|(id, attempt)| is_lost(attempt).then_some(id));
+        for id in lost.collect::<Vec<_>>() {
+            self.end_attempt(id, Status::Error, Timing::default(), fx);
+        }
+    }
+
+    /// Whether the outcome of this branch's call is still open.
+    fn is_needed(&mut self, id: u64) -> bool {
+        let is_open = |(fan_out, _)| self.fan_outs.has(fan_out);
+        self.branches.get_mut(id).is_some_and(|branch| branch.fan_out.is_none_or(is_open))
+    }
+
+    fn hedge(&mut self, id: u64, fx: &mut Fx<'_>) {
+        let Some(&mut Branch { call, retries: 0, .. }) = self.branches.get_mut(id) else { return };
+        let config = self.config(call.edge, fx);
+        if self.upstreams[call.edge].spend_budget(config, fx) {
+            self.attempt(id, fx);
+        }
+    }
+
+    /// Sends a branch's next attempt. One that is rejected locally is not retried.
+    fn attempt(&mut self, id: u64, fx: &mut Fx<'_>) {
+        let Some(&mut branch) = self.branches.get_mut(id) else { return };
+        match self.route(&branch, fx) {
+            Ok(replica) => self.send(id, replica, fx),
+            Err(metric) => {
+                fx.count(metric, 1);
+                fx.sum_of(&self.upstreams[branch.call.edge].label, "edge_rejections", 1);
+                if branch.outstanding == 0 {
+                    self.fail(id, fx);
+                }
+            }
+        }
+    }
+
+    /// The replica for the next attempt, or the metric that counts its rejection.
+    fn route(&mut self, branch: &Branch, fx: &mut Fx<'_>) -> Result<u32, &'static str> {
+        let config = self.config(branch.call.edge, fx);
+        let upstream = &mut self.upstreams[branch.call.edge];
+        if branch.call.deadline.is_some_and(|deadline| deadline <= fx.now()) {
+            return Err("deadline_exceeded");
+        }
+        upstream.admit(config, branch.retries > 0, fx)?;
+        let replica = match branch.fan_out {
+            None => upstream.pick(branch.call.operation.key, branch.previous_replica, fx),
+            // Each branch cycles through replicas that no other branch uses.
+            Some((_, first)) => {
+                let offset = branch.sent % (upstream.replicas / config.fan_out) * config.fan_out;
+                let offset = mutant!(fx, Bug::QuorumRetriesAnyReplica, offset, branch.sent);
+                Some((first + offset) % upstream.replicas)
+            }
+        };
+        replica.filter(|replica| upstream.has_room(*replica)).ok_or("bulkhead_rejections")
+    }
+
+    fn send(&mut self, branch_id: u64, replica: u32, fx: &mut Fx<'_>) {
+        let Some(branch) = self.branches.get_mut(branch_id) else { return };
+        let Call { edge, operation, deadline, .. } = branch.call;
+        let (config, now) = (&fx.config().edges(self.service)[edge], fx.now());
+        let upstream = &mut self.upstreams[edge];
+        fx.count("attempts", 1);
+        fx.sum_of(&upstream.label, "edge_attempts", 1);
+        if branch.sent > 0 {
+            fx.count(if branch.retries > 0 { "retries" } else { "hedges" }, 1);
+        }
+        branch.sent += 1;
+        branch.outstanding += 1;
+        branch.previous_replica = Some(replica);
+        let since = mutant!(fx, Bug::RetryRestartsDeadline, now, branch.started);
+        let timeout = deadline.map_or(config.timeout, |end| end.since(since).min(config.timeout));
+        if deadline.is_some() || config.circuit_breaker.is_some() {
+            fx.note(Event::Sent { edge, at: now, timeout, deadline });
+        }
+        let mode = match (operation.kind, fx.config().graph.services[upstream.service].store) {
+            (Kind::Write, Some(StoreKind::Optimistic)) => Mode::ReadVersion,
+            _ => Mode::Plain,
+        };
+        let (generation, expires) = (upstream.acquire(replica), after(now, timeout));
+        let attempt =
+            Attempt { branch: branch_id, edge, replica, generation, sent: now, expires, mode };
+        let id = self.attempts.insert(attempt);
+        fx.arm(Timer::Timeout(id), timeout);
+        self.transmit(id, &attempt, operation, fx);
+    }
+
+    fn transmit(&self, id: u64, attempt: &Attempt, operation: Operation, fx: &mut Fx<'_>) {
+        let Attempt { edge, replica, expires, mode, .. } = *attempt;
+        let remaining = self.config(edge, fx).propagate_deadline.then(|| expires.since(fx.now()));
+        let request = Message::Request { id, operation, mode, remaining };
+        fx.send(self.upstreams[edge].node(replica), request);
+    }
+
+    /// Sends the second half of an optimistic write, unless another attempt has succeeded.
+    fn write_if(&mut self, id: u64, version: u64, fx: &mut Fx<'_>) {
+        let Some(attempt @ Attempt { mode: Mode::ReadVersion, .. }) = self.attempts.get_mut(id)
+        else {
+            return;
+        };
+        (attempt.mode, attempt.sent) = (Mode::IfVersion(version), fx.now());
+        let attempt = *attempt;
+        match self.branches.get_mut(attempt.branch).map(|branch| branch.call.operation) {
+            Some(operation) => self.transmit(id, &attempt, operation, fx),
+            None => self.end_attempt(id, Status::Ok(None), Timing::default(), fx),
+        }
+    }
+
+    fn end_attempt(&mut self, id: u64, status: Status, mut timing: Timing, fx: &mut Fx<'_>) {
+        let Some(attempt) = self.attempts.remove(id) else { return };
+        fx.disarm(Timer::Timeout(id));
+        let (config, latency) = (self.config(attempt.edge, fx), fx.now().since(attempt.sent));
+        let upstream = &mut self.upstreams[attempt.edge];
+        upstream.release(attempt.replica, latency, fx);
+        // A conflict comes from a healthy store.
+        upstream.record(config, attempt.generation, status == Status::Error, fx);
+        if !matches!(status, Status::Ok(_)) {
+            fx.count("failed_attempts", 1);
+            fx.sum_of(&upstream.label, "edge_errors", 1);
+            return self.retry(attempt.branch, config, fx);
+        }
+        let network = Span(latency.0.saturating_sub(timing.total().0));
+        timing.add(upstream.service, Phase::Network, network);
+        self.end_branch(attempt.branch, Some(&attempt), status, timing, fx);
+    }
+
+    /// Handles a failed attempt of this branch.
+    fn retry(&mut self, id: u64, config: &Edge, fx: &mut Fx<'_>) {
+        let is_needed = self.is_needed(id);
+        let Some(branch) = self.branches.get_mut(id) else { return };
+        branch.outstanding -= 1;
+        if branch.outstanding > 0 {
+            return;
+        }
+        if is_needed && branch.retries < config.retries {
+            let delay = retry::delay(&config.backoff, branch.retries, branch.previous_delay, fx);
+            if branch.call.deadline.is_some_and(|deadline| deadline <= after(fx.now(), delay)) {
+                fx.count("deadline_exceeded", 1);
+            } else if self.upstreams[branch.call.edge].spend_budget(config, fx) {
+                branch.retries += 1;
+                branch.previous_delay = delay;
+                return fx.arm(Timer::Retry(id), delay);
+            }
+        }
+        self.fail(id, fx);
+    }
+
+    fn fail(&mut self, id: u64, fx: &mut Fx<'_>) {
+        self.end_branch(id, None, Status::Error, Timing::default(), fx);
+    }
+
+    fn end_branch(
+        &mut self,
+        id: u64,
+        winner: Option<&Attempt>,
+        status: Status,
+        mut timing: Timing,
+        fx: &mut Fx<'_>,
+    ) {
+        let Some(Branch { call, fan_out, started, .. }) = self.branches.remove(id) else { return };
+        let (config, upstream) = (self.config(call.edge, fx), &self.upstreams[call.edge]);
+        if config.hedge_after.is_some() {
+            fx.disarm(Timer::Hedge(id));
+        }
+        if let Some((id, _)) = fan_out {
+            let Some(results) = self.fan_outs.get_mut(id) else { return };
+            match winner {
+                Some(attempt) => results.succeeded.push(upstream.node(attempt.replica)),
+                None => results.failed += 1,
+            }
+            let needed = config.quorum.unwrap_or(config.fan_out);
+            if results.succeeded.len() < needed as usize
+                && results.failed <= config.fan_out - needed
+            {
+                return;
+            }
+            if winner.is_some() && config.quorum.is_some() {
+                fx.note(Event::QuorumReached { replicas: std::mem::take(&mut results.succeeded) });
+            }
+            self.fan_outs.remove(id);
+        }
+        let earlier = winner.map_or(fx.now(), |attempt| attempt.sent).since(started);
+        timing.add(upstream.service, Phase::EarlierAttempts, earlier);
+        self.completed.push_back(Completion { call, status, timing });
+    }
+
+    pub(super) fn view(&self, view: &mut View) {
+        if !self.upstreams.is_empty() {
+            view.field("attempts in flight", self.attempts.count());
+            let open = self.upstreams.iter().filter(|one| !one.breaker.is_closed());
+            view.field("open breakers", open.count());
+        }
+    }
+}

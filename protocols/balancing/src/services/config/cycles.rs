@@ -1,0 +1,46 @@
+//! Finds feedback that makes the expected number of calls per request infinite.
+//!
+//! Let `A[i][j]` be the expected calls to service `j` per request at `i`. The total is finite exactly
+//! if the spectral radius of `A` is below 1, that is, if Gaussian elimination of `I - A` has only
+//! positive pivots. Probabilities below 1 are not enough: two feedback calls of 0.6 diverge.
+
+use petgraph::algo::kosaraju_scc;
+use petgraph::graph::{DiGraph, NodeIndex};
+
+use super::Graph;
+use crate::services::operation::Kind;
+
+/// The services of a strongly connected component whose feedback is unbounded, in ascending order.
+pub(super) fn unbounded(graph: &Graph, kind: Kind) -> Option<Vec<usize>> {
+    let mut calls = DiGraph::<(), f64, usize>::default();
+    for (from, service) in graph.services.iter().enumerate() {
+        for edge in service.calls.iter().filter(|edge| edge.applies_to(kind)) {
+            let expected = edge.probability.to_f64() * f64::from(edge.fan_out);
+            calls.extend_with_edges(graph.target(edge).map(|to| (from, to, expected)));
+        }
+    }
+    let diverges = |nodes: &Vec<NodeIndex<usize>>| {
+        let entry = |from, to| {
+            let expected: f64 = calls.edges_connecting(from, to).map(|edge| edge.weight()).sum();
+            f64::from(from == to) - expected
+        };
+        let row = |from: &_| nodes.iter().map(|to| entry(*from, *to)).collect();
+        !has_positive_pivots(nodes.iter().map(row).collect())
+    };
+    let component = kosaraju_scc(&calls).into_iter().find(diverges)?;
+    Some((0..graph.services.len()).filter(|at| component.contains(&NodeIndex::new(*at))).collect())
+}
+
+fn has_positive_pivots(mut rows: Vec<Vec<f64>>) -> bool {
+    while let Some(last) = rows.pop() {
+        let column = rows.len();
+        if last[column] < 1e-9 {
+            return false;
+        }
+        for row in &mut rows {
+            let factor = row[column] / last[column];
+            row.iter_mut().zip(&last).for_each(|(value, other)| *value -= factor * other);
+        }
+    }
+    true
+}

@@ -1,0 +1,229 @@
+//! Validates a call graph.
+
+use rehearsal_protocols_common::hashing::maglev;
+use rehearsal_sim::law::Law;
+use rehearsal_sim::protocol::Remark;
+use rehearsal_sim::random::Chance;
+use rehearsal_sim::time::Span;
+
+use super::{Config, Edge, Graph, Service, cycles};
+use crate::load_balancing::Policy;
+use crate::services::operation::Kind;
+
+const MAX_SERVICES: usize = 500;
+/// The limit on the replicas and hash table entries that all balancers together keep.
+const MAX_BALANCER_ENTRIES: u64 = 10_000_000;
+
+fn error(key: &'static str, message: &str, help: &str) -> Remark {
+    Remark { is_error: true, key, message: message.to_owned(), help: help.to_owned() }
+}
+
+pub(super) fn graph(config: &Config, round_trip: Span) -> Vec<(String, Remark)> {
+    let graph = &config.graph;
+    let mut review = Review { graph, round_trip, table: String::new(), found: Vec::new() };
+    if !(1..=MAX_SERVICES).contains(&graph.services.len()) {
+        let message = format!("a graph needs 1 to {MAX_SERVICES} services");
+        review.reject("graph", &message, "declare each in a table such as [services.graph.web]");
+        return review.found;
+    }
+    for (name, service) in graph.names.iter().zip(&graph.services) {
+        review.table = format!("graph.{name}");
+        review.service(service);
+        for (index, edge) in service.calls.iter().enumerate() {
+            review.table = format!("graph.{name}.calls[{index}]");
+            match edge.to {
+                Some(_) => review.edge(edge),
+                None => review.reject("to", "this call has no `to`", "name the service to call"),
+            }
+        }
+    }
+    if review.is_valid() {
+        review.cycles();
+    }
+    // A wrong call can hide the entry service, which is not a second mistake.
+    if review.is_valid() || config.client.to.is_some() {
+        review.client(&config.client);
+    }
+    review.found
+}
+
+struct Review<'a> {
+    graph: &'a Graph,
+    round_trip: Span,
+    /// The path of the table under review.
+    table: String,
+    found: Vec<(String, Remark)>,
+}
+
+impl Review<'_> {
+    fn is_valid(&self) -> bool {
+        self.found.iter().all(|(_, remark)| !remark.is_error)
+    }
+
+    fn reject(&mut self, key: &'static str, message: &str, help: &str) {
+        self.found.push((self.table.clone(), error(key, message, help)));
+    }
+
+    fn warn(&mut self, key: &'static str, message: &str, help: &str) {
+        let warning = Remark { is_error: false, ..error(key, message, help) };
+        self.found.push((self.table.clone(), warning));
+    }
+
+    fn positive<T: Copy + Default + PartialEq>(&mut self, key: &'static str, value: Option<T>) {
+        if value == Some(T::default()) {
+            let message = format!("`{key}` must be greater than zero");
+            self.reject(key, &message, "remove the setting to use the default");
+        }
+    }
+
+    fn service(&mut self, service: &Service) {
+        self.positive("replicas", Some(service.replicas));
+        self.positive("concurrency", Some(service.concurrency));
+        self.positive("cores", service.cores);
+        self.positive("load_reports", service.load_reports);
+        self.positive("cache.capacity", service.cache.map(|cache| cache.capacity));
+        if let Err(why) = Law::from(service.service_time.clone()).check() {
+            self.reject("service_time", &why, "use a duration or a valid distribution");
+        }
+        if service.slowdown.is_some_and(|slow| slow.speed != 0.0 && slow.speed < 0.001) {
+            self.reject("slowdown.speed", "`speed` is out of range", "use 0, or 0.001 to 1");
+        }
+        if service.store.is_some() && !service.calls.is_empty() {
+            self.reject("calls", "a store cannot make calls", "move them to the store's caller");
+        }
+        if service.cache.is_some() && service.calls.is_empty() {
+            self.reject("cache", "this cache has no service to fetch from", "add `calls`");
+        }
+        let total = |kind| -> f64 {
+            let calls = service.calls.iter().filter(|edge| edge.applies_to(kind));
+            calls.map(|edge| edge.probability.to_f64()).sum()
+        };
+        if service.exclusive && total(Kind::Read).max(total(Kind::Write)) > 1.0 + 1e-9 {
+            let message = "the probabilities of exclusive calls add up to more than 1";
+            self.reject("calls", message, "set a `probability` on each call");
+        }
+    }
+
+    fn client(&mut self, edge: &Edge) {
+        self.table = "client".to_owned();
+        self.edge(edge);
+        for (key, is_set) in [
+            ("probability", edge.probability != Chance::ALWAYS),
+            ("only", edge.only.is_some()),
+            ("parallel", edge.parallel),
+            ("optional", edge.optional),
+        ] {
+            if is_set {
+                let message = format!("`{key}` does not apply to the client's only call");
+                self.reject(key, &message, "set it in the `calls` of a service");
+            }
+        }
+    }
+
+    fn edge(&mut self, edge: &Edge) {
+        self.routing(edge);
+        self.positive("timeout", Some(edge.timeout));
+        self.positive("deadline", edge.deadline);
+        self.positive("max_requests", edge.max_requests);
+        self.positive("retry_budget.max_tokens", edge.retry_budget.map(|one| one.max_tokens));
+        self.positive("throttling.window", edge.throttling.map(|one| one.window));
+        if let Some(breaker) = edge.circuit_breaker {
+            let trials = breaker.permitted_number_of_calls_in_half_open_state;
+            for (key, value) in [
+                ("circuit_breaker.failure_rate_threshold", breaker.failure_rate_threshold),
+                ("circuit_breaker.sliding_window_size", breaker.sliding_window_size),
+                ("circuit_breaker.permitted_number_of_calls_in_half_open_state", trials),
+            ] {
+                self.positive(key, Some(value));
+            }
+        }
+        if edge.throttling.is_some_and(|throttling| throttling.k < 1.0) {
+            self.reject("throttling.k", "`k` must be at least 1", "the usual value is 2");
+        }
+        if edge.backoff.cap() < edge.backoff.base_interval {
+            let message = "`max_interval` is less than `base_interval`";
+            self.reject("backoff.max_interval", message, "lower `base_interval` as well");
+        }
+        if edge.hedge_after.is_some_and(|delay| delay >= edge.timeout) {
+            let message = "the first attempt times out before it is hedged";
+            self.warn("hedge_after", message, "use a delay near the p95 latency");
+        }
+        if Span::ZERO < edge.timeout && edge.timeout <= self.round_trip {
+            let message = format!("attempts time out within the round trip of {}", self.round_trip);
+            self.warn("timeout", &message, "set `timeout` above the round-trip time");
+        }
+    }
+
+    fn routing(&mut self, edge: &Edge) {
+        let graph = self.graph;
+        let Some(target) = graph.target(edge) else {
+            let message = match &edge.to {
+                Some(name) => format!("unknown service {name:?}"),
+                None => "the graph has no single entry service: set `client.to`".to_owned(),
+            };
+            let help = format!("the services are {}", graph.names.join(", "));
+            return self.reject("to", &message, &help);
+        };
+        let (name, callee) = (&graph.names[target], &graph.services[target]);
+        self.positive("fan_out", Some(edge.fan_out));
+        self.positive("quorum", edge.quorum);
+        if edge.fan_out > 1 && callee.store.is_some() {
+            let message = format!("each key of the store `{name}` is on one replica");
+            self.reject("fan_out", &message, "remove `fan_out`, or call a stateless service");
+        } else if edge.fan_out > callee.replicas.max(1) {
+            let message = format!("`fan_out` exceeds the replicas of `{name}`");
+            self.reject("fan_out", &message, &format!("use at most {}", callee.replicas));
+        }
+        if edge.quorum > Some(edge.fan_out) {
+            self.reject("quorum", "`quorum` exceeds `fan_out`", "raise `fan_out`");
+        }
+        if edge.policy == Policy::IdleQueue {
+            let message = "`idle_queue` needs idle notifications, which services do not send";
+            self.reject("policy", message, "use `shortest_queue` or `power_of_d`");
+        }
+    }
+
+    fn cycles(&mut self) -> Option<()> {
+        let graph = self.graph;
+        let find = |kind| Some((kind, cycles::unbounded(graph, kind)?));
+        let (kind, cycle) = find(Kind::Read).or_else(|| find(Kind::Write))?;
+        let is_feedback = |edge: &Edge| {
+            edge.applies_to(kind) && graph.target(edge).is_some_and(|to| cycle.contains(&to))
+        };
+        let last = *cycle.last()?;
+        let index = graph.services[last].calls.iter().position(is_feedback)?;
+        self.table = format!("graph.{}.calls[{index}]", graph.names[last]);
+        let names: Vec<&str> = cycle.iter().map(|at| graph.names[*at].as_str()).collect();
+        let help = "lower `probability` until a request returns less than once on average";
+        self.reject("to", &format!("unbounded cycle of calls through {}", names.join(", ")), help);
+        Some(())
+    }
+}
+
+pub(super) fn size(config: &Config, clients: u32) -> Option<Remark> {
+    let graph = &config.graph;
+    let entries = |edge: &Edge| {
+        let replicas = graph.target(edge).map_or(0, |to| graph.services[to].replicas.into());
+        match edge.policy {
+            Policy::HashRing | Policy::HaproxyRandom => 16 * replicas,
+            Policy::HashMaglev => u64::from(maglev::SMALL),
+            _ => replicas,
+        }
+    };
+    let of = |one: &Service| u64::from(one.replicas) * one.calls.iter().map(entries).sum::<u64>();
+    let of_clients = u64::from(clients) * entries(&config.client);
+    let total = of_clients + graph.services.iter().map(of).sum::<u64>();
+    let message =
+        format!("the balancers need {total} entries; the limit is {MAX_BALANCER_ENTRIES}");
+    (total > MAX_BALANCER_ENTRIES)
+        .then(|| error("graph", &message, "use fewer replicas or clients"))
+}
+
+pub(super) fn node_override(own: &Graph, common: &Graph) -> Option<Remark> {
+    let shared = |service: &Service| (service.store, service.load_reports.is_some());
+    let agrees = own.groups() == common.groups()
+        && own.services.iter().map(shared).eq(common.services.iter().map(shared));
+    let message =
+        "all nodes must agree on the services and their `replicas`, `store` and `load_reports`";
+    (!agrees).then(|| error("graph", message, "set these in [services.graph]"))
+}

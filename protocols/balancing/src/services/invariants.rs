@@ -1,0 +1,201 @@
+//! The guarantees of callers, stores and caches.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rehearsal_sim::authoring::{Checked, Checks};
+use rehearsal_sim::holds;
+use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::time::LocalTime;
+
+use super::Services;
+use super::message::Event;
+
+pub(super) const OVERLOAD: &str = "Google, Site Reliability Engineering, 2016, chapter 21";
+pub(super) const CASCADES: &str = "Google, Site Reliability Engineering, 2016, chapter 22";
+pub(super) const BREAKER: &str = "Nygard, Release It!, 2007, Circuit Breaker";
+pub(super) const QUORUM: &str = "Gifford, Weighted Voting for Replicated Data, 1979";
+pub(super) const OPTIMISTIC: &str =
+    "Kung and Robinson, On Optimistic Methods for Concurrency Control, 1981";
+pub(super) const REGULAR: &str = "Lamport, On Interprocess Communication, 1986 (regular registers)";
+pub(super) const FRESHNESS: &str = "RFC 9111, HTTP Caching, section 4.2";
+pub(super) const LEASES: &str =
+    "Nishtala et al., Scaling Memcache at Facebook, 2013, section 3.2.1";
+
+pub(super) fn register(checks: &mut Checks<Services>) {
+    macro_rules! add {
+        ($check:ident, $source:ident, $sentence:literal) => {
+            let name = stringify!($check);
+            checks.events(name, $sentence, |memory, note, _| $check(memory, note.node, note.event));
+            checks.cite($source);
+        };
+    }
+    add!(retries_within_budget, OVERLOAD, "Retries and hedges never exceed the retry budget.");
+    add!(deadlines_respected, CASCADES, "No attempt outlasts the deadline of its call.");
+    add!(open_breaker_blocks, BREAKER, "No attempt is sent while the circuit breaker is open.");
+    add!(quorum_is_distinct, QUORUM, "The responses in a quorum come from distinct replicas.");
+    add!(no_lost_update, OPTIMISTIC, "An optimistic write replaces the version that it read.");
+    add!(uncached_reads_fresh, REGULAR, "Only a cache hides an acknowledged write from a read.");
+    add!(cache_respects_ttl, FRESHNESS, "A cache never serves an expired or invalidated entry.");
+    add!(
+        no_stale_fill,
+        LEASES,
+        "With leases, a fetch that an invalidation overtook is not cached."
+    );
+}
+
+/// An invariant's memory for each edge or key of each node.
+type PerNode<K, V> = BTreeMap<(NodeId, K), V>;
+
+fn retries_within_budget(
+    counts: &mut PerNode<usize, (u64, u64)>,
+    node: NodeId,
+    event: &Event,
+) -> Checked {
+    match *event {
+        Event::Restarted => counts.retain(|(of, _), _| *of != node),
+        Event::BudgetEarned { edge } => counts.entry((node, edge)).or_default().0 += 1,
+        Event::BudgetSpent { edge, budget } => {
+            let (calls, retries) = counts.entry((node, edge)).or_default();
+            *retries += 1;
+            let earned = (budget.ratio.to_f64() * *calls as f64).ceil() as u64;
+            let limit = earned + u64::from(budget.max_tokens);
+            return holds!(
+                *retries <= limit,
+                "{node:?} made {retries} retries for {calls} calls, but its budget allows {limit}"
+            );
+        }
+        _ => {}
+    }
+    Checked::Skipped
+}
+
+fn deadlines_respected((): &mut (), node: NodeId, event: &Event) -> Checked {
+    let Event::Sent { at, timeout, deadline: Some(deadline), .. } = *event else {
+        return Checked::Skipped;
+    };
+    let left = deadline.since(at);
+    holds!(timeout <= left, "{node:?} gave an attempt {timeout}, with {left} left to its deadline")
+}
+
+fn open_breaker_blocks(
+    open: &mut PerNode<usize, LocalTime>,
+    node: NodeId,
+    event: &Event,
+) -> Checked {
+    match *event {
+        Event::Restarted => open.retain(|(of, _), _| *of != node),
+        Event::BreakerOpened { edge, until } => _ = open.insert((node, edge), until),
+        Event::Sent { edge, at, .. } => {
+            if let Some(until) = open.remove(&(node, edge)) {
+                let left = until.since(at);
+                return holds!(
+                    at >= until,
+                    "{node:?} sent an attempt while its circuit breaker was open for another {left}"
+                );
+            }
+        }
+        _ => {}
+    }
+    Checked::Skipped
+}
+
+fn quorum_is_distinct((): &mut (), node: NodeId, event: &Event) -> Checked {
+    let Event::QuorumReached { replicas } = event else { return Checked::Skipped };
+    let mut seen = BTreeSet::new();
+    let is_distinct = replicas.iter().all(|replica| seen.insert(replica));
+    holds!(is_distinct, "{node:?} counted a replica twice in the quorum {replicas:?}")
+}
+
+fn no_lost_update(versions: &mut PerNode<u64, u64>, node: NodeId, event: &Event) -> Checked {
+    let Event::Committed { key, read, wrote } = *event else { return Checked::Skipped };
+    let latest = versions.insert((node, key), wrote).unwrap_or(0);
+    holds!(
+        read >= latest,
+        "{node:?} overwrote version {latest} of key {key} with a write based on version {read}"
+    )
+}
+
+#[derive(Clone, Default, PartialEq, Eq, Hash)]
+struct Reads {
+    /// The newest version that any client saw acknowledged, by key and store.
+    acknowledged: BTreeMap<(u64, NodeId), u64>,
+    /// The acknowledged versions at the start of each pending read.
+    pending: BTreeMap<u64, Vec<(NodeId, u64)>>,
+}
+
+fn uncached_reads_fresh(reads: &mut Reads, node: NodeId, event: &Event) -> Checked {
+    match *event {
+        Event::WriteAcknowledged { key, value } => {
+            let newest = reads.acknowledged.entry((key, value.store)).or_default();
+            *newest = value.version.max(*newest);
+        }
+        Event::ReadStarted { call, key } => {
+            let stores = reads.acknowledged.range((key, NodeId(0))..=(key, NodeId(u32::MAX)));
+            reads
+                .pending
+                .insert(call, stores.map(|((_, store), newest)| (*store, *newest)).collect());
+        }
+        Event::ReadEnded { call, key, value } => {
+            let mut before = reads.pending.remove(&call).into_iter().flatten();
+            if let Some(value) = value
+                && let Some((store, newest)) = before.find(|(store, _)| *store == value.store)
+            {
+                let read = value.version;
+                if !value.is_cached {
+                    return holds!(
+                        read >= newest,
+                        "{node:?} read version {read} of key {key} from {store:?} after version \
+                         {newest} was acknowledged"
+                    );
+                } else if read < newest {
+                    return Checked::Counted("stale_reads");
+                }
+            }
+        }
+        _ => {}
+    }
+    Checked::Skipped
+}
+
+fn cache_respects_ttl(
+    expiry: &mut PerNode<u64, LocalTime>,
+    node: NodeId,
+    event: &Event,
+) -> Checked {
+    match *event {
+        Event::CacheFilled { key, expires: end, .. } | Event::Invalidated { key, at: end } => {
+            expiry.insert((node, key), end);
+            Checked::Skipped
+        }
+        Event::CacheHit { key, at } => {
+            let end = expiry[&(node, key)];
+            holds!(
+                at < end,
+                "{node:?} served key {key} from an entry that expired {} earlier",
+                at.since(end)
+            )
+        }
+        _ => Checked::Skipped,
+    }
+}
+
+fn no_stale_fill(
+    invalidated: &mut PerNode<u64, LocalTime>,
+    node: NodeId,
+    event: &Event,
+) -> Checked {
+    match *event {
+        Event::Restarted => invalidated.retain(|(of, _), _| *of != node),
+        Event::Invalidated { key, at } => _ = invalidated.insert((node, key), at),
+        Event::CacheFilled { key, leased: Some(start), .. } => {
+            if let Some(at) = invalidated.get(&(node, key)) {
+                return holds!(
+                    *at <= start,
+                    "{node:?} cached key {key} although it was invalidated during the fetch"
+                );
+            }
+        }
+        _ => {}
+    }
+    Checked::Skipped
+}

@@ -1,0 +1,167 @@
+//! Messages, timers and events.
+
+use rehearsal_sim::kinds;
+use rehearsal_sim::protocol::{self, NodeId};
+use rehearsal_sim::time::{LocalTime, Span};
+
+use super::config::RetryBudget;
+use super::operation::Operation;
+use super::timing::Timing;
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Message {
+    /// One attempt. `remaining` is the time until a propagated deadline.
+    Request {
+        id: u64,
+        operation: Operation,
+        mode: Mode,
+        remaining: Option<Span>,
+    },
+    Response {
+        id: u64,
+        status: Status,
+        timing: Timing,
+    },
+    /// Asks a cache replica to drop a key.
+    Invalidate {
+        key: u64,
+    },
+    /// The number of requests at the sender.
+    Load {
+        requests: u32,
+    },
+}
+kinds!(Message { Request, Response, Invalidate, Load });
+
+impl protocol::Message for Message {
+    fn size(&self) -> u32 {
+        match self {
+            Message::Request { operation, .. } => operation.size.saturating_add(64),
+            _ => 64,
+        }
+    }
+
+    fn quote(&self) -> u64 {
+        if let Message::Request { id, .. } = self { *id } else { 0 }
+    }
+}
+
+/// An optimistic write is a `ReadVersion` followed by an `IfVersion`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Mode {
+    Plain,
+    ReadVersion,
+    IfVersion(u64),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Status {
+    /// Success, with a value if the request reached a store.
+    Ok(Option<Value>),
+    /// The response to [`Mode::ReadVersion`].
+    Version(u64),
+    Conflict,
+    Error,
+}
+
+/// A version of the requested key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Value {
+    pub(super) store: NodeId,
+    pub(super) version: u64,
+    pub(super) is_cached: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Timer {
+    /// A worker finishes processing.
+    Work,
+    /// This attempt times out.
+    Timeout(u64),
+    /// This branch's backoff ends.
+    Retry(u64),
+    /// This branch sends its hedge.
+    Hedge(u64),
+    LoadReport,
+    /// A slowdown starts or ends.
+    Slowdown,
+}
+kinds!(Timer { Work, Timeout, Retry, Hedge, LoadReport, Slowdown });
+
+/// Times are on the node's own clock, and `edge` is an index into its calls.
+#[derive(Clone, Debug)]
+#[allow(private_interfaces, reason = "only the invariants read the fields")]
+pub enum Event {
+    /// The node lost its budgets, breakers and cache.
+    Restarted,
+    /// A first attempt was due on an edge with a retry budget.
+    BudgetEarned {
+        edge: usize,
+    },
+    BudgetSpent {
+        edge: usize,
+        budget: RetryBudget,
+    },
+    BreakerOpened {
+        edge: usize,
+        until: LocalTime,
+    },
+    /// An attempt was sent that has a deadline or a circuit breaker.
+    Sent {
+        edge: usize,
+        at: LocalTime,
+        timeout: Span,
+        deadline: Option<LocalTime>,
+    },
+    QuorumReached {
+        replicas: Vec<NodeId>,
+    },
+    /// An optimistic write became durable.
+    Committed {
+        key: u64,
+        read: u64,
+        wrote: u64,
+    },
+    /// `leased` is the start of the fetch, if the cache uses leases.
+    CacheFilled {
+        key: u64,
+        expires: LocalTime,
+        leased: Option<LocalTime>,
+    },
+    CacheHit {
+        key: u64,
+        at: LocalTime,
+    },
+    Invalidated {
+        key: u64,
+        at: LocalTime,
+    },
+    ReadStarted {
+        call: u64,
+        key: u64,
+    },
+    ReadEnded {
+        call: u64,
+        key: u64,
+        value: Option<Value>,
+    },
+    WriteAcknowledged {
+        key: u64,
+        value: Value,
+    },
+}
+kinds!(Event {
+    Restarted,
+    BudgetEarned,
+    BudgetSpent,
+    BreakerOpened,
+    Sent,
+    QuorumReached,
+    Committed,
+    CacheFilled,
+    CacheHit,
+    Invalidated,
+    ReadStarted,
+    ReadEnded,
+    WriteAcknowledged,
+});

@@ -1,0 +1,300 @@
+//! A replica takes each request through its queue, a worker, the cache or store, and the calls.
+
+use rehearsal_sim::mutant;
+use rehearsal_sim::protocol::{Input, NodeId};
+use rehearsal_sim::time::{LocalTime, Span};
+use rehearsal_sim::view::View;
+
+use super::cache::{Cache, Lookup};
+use super::caller::{Call, Caller, Completion};
+use super::config::{CacheConfig, Invalidation, Service};
+use super::message::{Message, Mode, Status, Timer, Value};
+use super::operation::{Kind, Operation};
+use super::store::{Record, Store};
+use super::timing::{Phase, Timing};
+use super::workers::Workers;
+use super::{Bug, Fx, Role, Services, after, fraction, happens};
+use crate::load_balancing::Slots;
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Request {
+    from: NodeId,
+    attempt: u64,
+    operation: Operation,
+    mode: Mode,
+    deadline: Option<LocalTime>,
+    has_worker: bool,
+    /// The index of the first call that has not been considered.
+    next_call: usize,
+    pending_calls: u32,
+    value: Option<Value>,
+    /// Coalesced requests that wait for this one's result.
+    followers: Vec<u64>,
+    phase_start: LocalTime,
+    timing: Timing,
+}
+
+impl Request {
+    fn end_phase(&mut self, service: usize, phase: Phase, now: LocalTime) {
+        self.timing.add(service, phase, now.since(self.phase_start));
+        self.phase_start = now;
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Replica {
+    service: usize,
+    requests: Slots<Request>,
+    workers: Workers,
+    cache: Cache,
+    store: Store,
+    pub(super) caller: Caller,
+}
+
+impl Replica {
+    pub(super) fn new(service: usize, log: Vec<Record>, fx: &mut Fx<'_>) -> Replica {
+        let config = &fx.config().graph.services[service];
+        let mut workers = Workers::new(config);
+        workers.update_speed(service, fx);
+        if let Some(interval) = config.load_reports {
+            fx.arm(Timer::LoadReport, interval);
+        }
+        Replica {
+            service,
+            requests: Slots::new(fx.incarnation()),
+            workers,
+            cache: Cache::default(),
+            store: Store::new(log),
+            caller: Caller::new(Some(service), fx),
+        }
+    }
+
+    fn config<'a>(&self, fx: &Fx<'a>) -> &'a Service {
+        &fx.config().graph.services[self.service]
+    }
+
+    pub(super) fn step(&mut self, input: Input<Services>, fx: &mut Fx<'_>) {
+        let (config, now) = (self.config(fx), fx.now());
+        match input {
+            Input::Message { from, body: Message::Request { id, operation, mode, remaining } } => {
+                // Work that ends at this instant frees its worker first.
+                self.advance(fx);
+                let id = self.requests.insert(Request {
+                    from,
+                    attempt: id,
+                    operation,
+                    mode,
+                    deadline: remaining.map(|remaining| after(now, remaining)),
+                    has_worker: false,
+                    next_call: 0,
+                    pending_calls: 0,
+                    value: None,
+                    followers: Vec::new(),
+                    phase_start: now,
+                    timing: Timing::default(),
+                });
+                if let Some(shed) = self.workers.enqueue(config, id, now) {
+                    self.reject(shed, "shed", fx);
+                }
+            }
+            Input::Message { body: Message::Invalidate { key }, .. } => {
+                config.cache.iter().for_each(|cache| self.cache.invalidate(cache, key, fx));
+            }
+            Input::Timer(Timer::Work) => self.workers.timer = None,
+            Input::Timer(Timer::Slowdown) => self.workers.update_speed(self.service, fx),
+            Input::Timer(Timer::LoadReport) => self.report_load(fx),
+            _ => self.caller.step(input, fx),
+        }
+    }
+
+    pub(super) fn settle(&mut self, fx: &mut Fx<'_>) {
+        self.advance(fx);
+        self.workers.flush(fx);
+    }
+
+    /// Moves requests on until all of them wait.
+    fn advance(&mut self, fx: &mut Fx<'_>) {
+        let (config, now) = (self.config(fx), fx.now());
+        loop {
+            if let Some(completion) = self.caller.completed.pop_front() {
+                self.on_completion(&completion, fx);
+            } else if let Some(id) = self.workers.pop_processed(now) {
+                self.on_processed(id, fx);
+            } else if let Some(id) = self.workers.pop_overdue(config, now) {
+                self.reject(id, "shed", fx);
+            } else if let Some(id) = self.workers.assign(config) {
+                self.process(id, fx);
+            } else {
+                return;
+            }
+        }
+    }
+
+    fn process(&mut self, id: u64, fx: &mut Fx<'_>) {
+        let request = self.requests.get_mut(id).expect("a queued request exists");
+        request.has_worker = true;
+        request.end_phase(self.service, Phase::Queue, fx.now());
+        if request.deadline.is_some_and(|deadline| deadline <= fx.now()) {
+            return self.reject(id, "deadline_exceeded", fx);
+        }
+        let work = Span(fx.draw(self.config(fx).service_time.sampler()));
+        self.workers.process(id, work, fx.now());
+    }
+
+    fn on_processed(&mut self, id: u64, fx: &mut Fx<'_>) {
+        let config = self.config(fx);
+        let request = self.requests.get_mut(id).expect("a running request exists");
+        request.end_phase(self.service, Phase::Processing, fx.now());
+        fx.share("served", 1);
+        if !config.blocking {
+            request.has_worker = false;
+            self.workers.release();
+        }
+        let operation = request.operation;
+        if happens(config.error_rate, fx) {
+            return self.respond(id, Status::Error, fx);
+        }
+        if config.store.is_some() {
+            let status = self.store.execute(operation, request.mode, fx);
+            return self.respond(id, status, fx);
+        }
+        let cache = config.cache.as_ref().filter(|_| operation.kind == Kind::Read);
+        match cache.map(|cache| self.cache.lookup(cache, operation.key, id, fx)) {
+            Some(Lookup::Hit(value)) => self.respond(id, Status::Ok(value), fx),
+            Some(Lookup::Join(first)) => {
+                self.requests.get_mut(first).expect("a fetching request exists").followers.push(id);
+            }
+            Some(Lookup::Fetch) | None => self.start_calls(id, fx),
+        }
+    }
+
+    /// Starts the next group of parallel calls, or finishes the request if none is left.
+    fn start_calls(&mut self, id: u64, fx: &mut Fx<'_>) {
+        let config = self.config(fx);
+        let request = self.requests.get_mut(id).expect("a calling request exists");
+        let Request { operation, deadline, .. } = *request;
+        let mut point = config.exclusive.then(|| fraction(fx));
+        for (edge, call) in config.calls.iter().enumerate().skip(request.next_call) {
+            if request.pending_calls > 0 && !call.parallel && !config.exclusive {
+                break;
+            }
+            request.next_call += 1;
+            let is_made = match &mut point {
+                _ if !call.applies_to(operation.kind) => false,
+                Some(point) => {
+                    *point -= call.probability.to_f64();
+                    *point < 0.0 && request.pending_calls == 0
+                }
+                None => happens(call.probability, fx),
+            };
+            if is_made {
+                request.pending_calls += 1;
+                self.caller.start(Call { owner: id, edge, operation, deadline }, fx);
+            }
+        }
+        if request.pending_calls == 0 {
+            let status = Status::Ok(request.value);
+            self.finish(id, status, fx);
+        }
+    }
+
+    fn on_completion(&mut self, completion: &Completion, fx: &mut Fx<'_>) {
+        let Call { owner: id, edge, .. } = completion.call;
+        let is_optional = self.config(fx).calls[edge].optional;
+        // The request is gone if a parallel call has failed.
+        let Some(request) = self.requests.get_mut(id) else { return };
+        match completion.status {
+            Status::Ok(value) => request.value = request.value.or(value),
+            _ if is_optional => {}
+            _ => return self.finish(id, Status::Error, fx),
+        }
+        request.pending_calls -= 1;
+        if request.pending_calls == 0 {
+            // The last of the parallel calls is on the critical path.
+            request.timing.merge(&completion.timing);
+            self.start_calls(id, fx);
+        }
+    }
+
+    /// Ends a request that has made its calls.
+    fn finish(&mut self, id: u64, status: Status, fx: &mut Fx<'_>) {
+        if let Some(cache) = &self.config(fx).cache {
+            self.update_cache(cache, id, status, fx);
+        }
+        self.respond(id, status, fx);
+    }
+
+    fn update_cache(&mut self, config: &CacheConfig, id: u64, mut status: Status, fx: &mut Fx<'_>) {
+        let request = self.requests.get_mut(id).expect("a finishing request exists");
+        let Operation { kind, key, .. } = request.operation;
+        if kind == Kind::Write {
+            // Even a failed write may have been applied.
+            return self.invalidate(config, key, fx);
+        }
+        if let Status::Ok(Some(value)) = &mut status {
+            value.is_cached = true;
+        }
+        if let (true, Status::Ok(value)) = (self.cache.end_fetch(config, key, id), status) {
+            self.cache.fill(config, key, value, request.phase_start, fx);
+        }
+        for id in std::mem::take(&mut request.followers) {
+            let follower = self.requests.get_mut(id).expect("a coalesced request exists");
+            follower.end_phase(self.service, Phase::CoalescedFetch, fx.now());
+            self.respond(id, status, fx);
+        }
+    }
+
+    fn invalidate(&mut self, config: &CacheConfig, key: u64, fx: &mut Fx<'_>) {
+        if config.invalidation != Invalidation::None {
+            self.cache.invalidate(config, key, fx);
+        }
+        if config.invalidation == Invalidation::Broadcast {
+            let me = fx.me();
+            for peer in fx.config().graph.nodes(self.service).filter(|peer| *peer != me) {
+                fx.send(peer, Message::Invalidate { key });
+            }
+        }
+    }
+
+    fn reject(&mut self, id: u64, metric: &'static str, fx: &mut Fx<'_>) {
+        fx.count(metric, 1);
+        self.respond(id, Status::Error, fx);
+    }
+
+    fn respond(&mut self, id: u64, status: Status, fx: &mut Fx<'_>) {
+        let request = self.requests.remove(id).expect("a request gets one response");
+        if request.has_worker {
+            self.workers.release();
+        }
+        let response = Message::Response { id: request.attempt, status, timing: request.timing };
+        let has_data = self.config(fx).store.is_some() && status != Status::Error;
+        if has_data && mutant!(fx, Bug::StoreRepliesBeforeSync, true, false) {
+            fx.send_synced(request.from, response);
+        } else {
+            fx.send(request.from, response);
+        }
+    }
+
+    fn report_load(&self, fx: &mut Fx<'_>) {
+        let (config, graph) = (fx.config(), &fx.config().graph);
+        let calls_us = |caller| {
+            config.edges(caller).iter().any(|edge| graph.target(edge) == Some(self.service))
+        };
+        let services = (0..graph.services.len()).filter(|service| calls_us(Some(*service)));
+        let clients = calls_us(None).then(|| fx.all(Role::Client)).into_iter().flatten();
+        for caller in services.flat_map(|service| graph.nodes(service)).chain(clients) {
+            fx.send(caller, Message::Load { requests: self.requests.count() as u32 });
+        }
+        if let Some(interval) = self.config(fx).load_reports {
+            fx.arm(Timer::LoadReport, interval);
+        }
+    }
+
+    pub(super) fn view(&self, view: &mut View) {
+        self.workers.view(view);
+        self.caller.view(view);
+        if self.cache.len() > 0 {
+            view.field("cached keys", self.cache.len());
+        }
+    }
+}

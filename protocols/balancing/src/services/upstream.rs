@@ -1,0 +1,163 @@
+//! One caller's state for one edge: whether an attempt may be sent, and to which replica.
+
+use std::sync::Arc;
+
+use rehearsal_sim::mutant;
+use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::time::Span;
+
+use super::breaker::Breaker;
+use super::config::Edge;
+use super::message::Event;
+use super::retry::Budget;
+use super::throttle::Throttle;
+use super::{Bug, Fx, fraction};
+use crate::load_balancing::policy::{Ask, Picker, View};
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Upstream {
+    edge: usize,
+    /// The edge's name in reports: `web -> db`.
+    pub(super) label: Arc<str>,
+    pub(super) service: usize,
+    first_node: u32,
+    pub(super) replicas: u32,
+    loads: View,
+    picker: Picker,
+    budget: Option<Budget>,
+    throttle: Throttle,
+    pub(super) breaker: Breaker,
+}
+
+impl Upstream {
+    pub(super) fn new(caller: &str, edge: usize, config: &Edge, fx: &mut Fx<'_>) -> Upstream {
+        let graph = &fx.config().graph;
+        let service = graph.target(config).expect("the graph was validated");
+        let callee = &graph.services[service];
+        let limit = config.max_requests.unwrap_or(u32::MAX);
+        let loads =
+            View::new((0..callee.replicas).map(|_| 1), limit, callee.load_reports.is_some());
+        let mut balancing = graph.balancing.clone();
+        balancing.policy = config.policy;
+        let label = format!("{caller} -> {}", graph.names[service]).into();
+        // The report also shows edges that are never used.
+        fx.sum_of(&label, "edge_calls", 0);
+        Upstream {
+            edge,
+            label,
+            service,
+            first_node: graph.first_node(service),
+            replicas: callee.replicas,
+            picker: Picker::new(&balancing, &loads),
+            loads,
+            budget: config.retry_budget.map(Budget::new),
+            throttle: Throttle::default(),
+            breaker: Breaker::default(),
+        }
+    }
+
+    pub(super) fn node(&self, replica: u32) -> NodeId {
+        NodeId(self.first_node + replica)
+    }
+
+    pub(super) fn earn_budget(&mut self, fx: &mut Fx<'_>) {
+        if let Some(budget) = &mut self.budget {
+            budget.deposit();
+            fx.note(Event::BudgetEarned { edge: self.edge });
+        }
+    }
+
+    /// Whether the budget pays for a retry or a hedge.
+    pub(super) fn spend_budget(&mut self, config: &Edge, fx: &mut Fx<'_>) -> bool {
+        let (Some(tokens), Some(budget)) = (&mut self.budget, config.retry_budget) else {
+            return true;
+        };
+        mutant!(fx, Bug::RetryEarnsBudget, (), tokens.deposit());
+        let is_paid = tokens.withdraw();
+        match is_paid {
+            true => fx.note(Event::BudgetSpent { edge: self.edge, budget }),
+            false => fx.count("budget_exhausted", 1),
+        }
+        is_paid
+    }
+
+    /// Consults the breaker and the throttle. An error is the metric that counts the rejection.
+    pub(super) fn admit(
+        &mut self,
+        config: &Edge,
+        is_retry: bool,
+        fx: &mut Fx<'_>,
+    ) -> Result<(), &'static str> {
+        if let Some(breaker) = &config.circuit_breaker
+            && !self.breaker.allows(breaker, fx.now())
+            && mutant!(fx, Bug::RetryBypassesBreaker, true, !is_retry)
+        {
+            return Err("breaker_rejections");
+        }
+        if let Some(throttling) = &config.throttling
+            && fraction(fx) < self.throttle.rejection_probability(throttling, fx.now())
+        {
+            self.throttle.record(throttling, fx.now(), false);
+            return Err("throttled");
+        }
+        Ok(())
+    }
+
+    /// Picks a replica, other than the previous one if possible.
+    pub(super) fn pick(&mut self, key: u64, previous: Option<u32>, fx: &mut Fx<'_>) -> Option<u32> {
+        if self.replicas == 1 || fx.config().graph.services[self.service].store.is_some() {
+            return Some((key % u64::from(self.replicas)) as u32);
+        }
+        let mut pick = |tried: &[u32]| {
+            let mut ask = Ask { key, tried, now: fx.now(), dice: &mut |n| fx.pick(n) };
+            self.picker.policy().pick(&self.loads, &mut ask)
+        };
+        pick(previous.as_slice()).or_else(|| pick(&[])).map(|replica| replica as u32)
+    }
+
+    pub(super) fn has_room(&self, replica: u32) -> bool {
+        self.loads.has_room(replica as usize)
+    }
+
+    /// Registers an attempt, and returns the breaker's generation.
+    pub(super) fn acquire(&mut self, replica: u32) -> u32 {
+        self.change_load(replica as usize, 1);
+        self.breaker.acquire()
+    }
+
+    pub(super) fn release(&mut self, replica: u32, latency: Span, fx: &Fx<'_>) {
+        self.change_load(replica as usize, -1);
+        self.picker.policy().answered(replica as usize, latency, fx.now());
+    }
+
+    pub(super) fn record(
+        &mut self,
+        config: &Edge,
+        generation: u32,
+        has_failed: bool,
+        fx: &mut Fx<'_>,
+    ) {
+        if let Some(throttling) = &config.throttling {
+            self.throttle.record(throttling, fx.now(), !has_failed);
+        }
+        if let Some(breaker) = &config.circuit_breaker
+            && let Some(until) = self.breaker.record(breaker, fx.now(), generation, has_failed)
+        {
+            fx.count("breaker_opens", 1);
+            fx.note(Event::BreakerOpened { edge: self.edge, until });
+        }
+    }
+
+    pub(super) fn on_load_report(&mut self, from: NodeId, requests: u32) {
+        if let Some(replica) = from.0.checked_sub(self.first_node).filter(|at| *at < self.replicas)
+        {
+            self.loads.reports(replica as usize, requests);
+            self.picker.policy().load_changed(&self.loads, replica as usize);
+        }
+    }
+
+    fn change_load(&mut self, replica: usize, by: i32) {
+        self.loads.carries(replica, self.loads.carried(replica).saturating_add_signed(by));
+        self.picker.policy().load_changed(&self.loads, replica);
+    }
+}
