@@ -19,8 +19,8 @@ use super::{Exit, Failure, options, say};
 /// Arguments of `validate`.
 #[derive(clap::Args, Debug)]
 pub(crate) struct Args {
-    /// Topics (`raft`), check ids (`R2`) or check files (`my.expect.toml`) [default: the quick checks
-    /// of every topic]
+    /// Topics (`raft`), check ids (`R2`, `raft/R2`) or check files (`my.expect.toml`) [default: the
+    /// quick checks of every topic]
     #[arg(value_name = "TOPIC", value_hint = clap::ValueHint::FilePath)]
     topics: Vec<String>,
     /// Include the slow checks; a named topic always includes them
