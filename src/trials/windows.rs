@@ -1,8 +1,8 @@
 //! Sends records through windows under the lateness rules of a stream engine.
 
 use rehearsal_protocols::parts::windowing::{
-    Batches, Disorder, EventTime, Fired, Fold, Rules, StreamTime, Timing, Trigger, Windowing,
-    Windows,
+    Batches, Disorder, EventTime, Fired, Fold, Profile, Rules, StreamTime, Timing, Trigger,
+    Windowing, Windows,
 };
 use rehearsal_scenarios::validation::{Attempt, Outcome, Trial};
 use rehearsal_sim::time::{LocalTime, Span};
@@ -135,10 +135,14 @@ impl Stream {
     }
 
     fn run(&self) -> Outcome {
-        let grace = if self.engine == Engine::KafkaStreams { self.bound } else { self.lateness };
+        let (profile, grace) = match self.engine {
+            Engine::KafkaStreams => (Profile::KafkaStreams, self.bound),
+            _ => (Profile::Flink, self.lateness),
+        };
         let rules = Rules {
             trigger: self.trigger.clone(),
             lateness: grace,
+            profile,
             touching_sessions_join: self.touching_sessions_join,
             ..Rules::of(self.windows.clone())
         };

@@ -47,9 +47,19 @@ pub struct Known {
     pub savepoints: usize,
 }
 
+/// Stored in place of a checkpoint number when the job fails permanently.
+pub(super) const JOB_FAILED: u64 = u64::MAX;
+
 impl Known {
+    pub(super) fn has_failed(&self) -> bool {
+        matches!(self.complete, Some((JOB_FAILED, _)))
+    }
+
     /// A checkpoint is complete.
     pub(super) fn complete(&mut self, checkpoint: u64, savepoints: usize, is_savepoint: bool) {
+        if self.has_failed() {
+            return;
+        }
         self.complete = Some((checkpoint, savepoints));
         self.savepoints = savepoints + usize::from(is_savepoint);
     }

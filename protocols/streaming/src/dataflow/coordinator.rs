@@ -9,7 +9,7 @@ use rehearsal_sim::protocol::{NodeId, Standing};
 use rehearsal_sim::time::{LocalTime, Span};
 
 use super::config::{Failover, Mode};
-use super::contender::Known;
+use super::contender::{JOB_FAILED, Known};
 use super::graph::Graph;
 use super::job::Sink;
 use super::message::{Cut, Deployment, Done, Message, Put};
@@ -38,6 +38,8 @@ pub struct Coordinator {
     workers: BTreeMap<NodeId, (u64, LocalTime)>,
     /// Checkpoints under way.
     pending: BTreeMap<u64, Pending>,
+    /// Whether a checkpoint is due and waits for one in progress.
+    is_queued: bool,
     /// How many failed since the last that was complete.
     expired: u32,
     /// Sinks that have heard the end of their streams, and what they have committed.
@@ -60,8 +62,8 @@ enum Phase {
     Running,
     /// Is done: the results are being looked at, or have been.
     Finished { is_judged: bool },
-    /// Is not tried any more.
-    Failed,
+    /// Failed permanently. With several coordinators, the store must acknowledge that.
+    Failed { is_stored: bool },
 }
 
 impl Coordinator {
@@ -94,20 +96,22 @@ impl Coordinator {
     ) -> Coordinator {
         let Known { salt, complete, savepoints } = known;
         let regions = fx.config().graph(savepoints).regions;
-        if life > 0 {
+        let has_failed = known.has_failed();
+        if life > 0 && !has_failed {
             fx.band(&goes_back_to(complete), "recovery", true);
         }
         let coordinator = Coordinator {
             salt,
-            complete,
+            complete: complete.filter(|_| !has_failed),
             savepoints,
             // Numbers of a former life are not used again: their snapshots may still be on their way.
             next: (life << 32) + 1,
             attempt: life << 32,
-            phase: Phase::Running,
+            phase: if has_failed { Phase::Failed { is_stored: true } } else { Phase::Running },
             regions: vec![Region::Gathering(fx.now()); regions],
             workers: BTreeMap::new(),
             pending: BTreeMap::new(),
+            is_queued: false,
             expired: 0,
             ended: BTreeMap::new(),
             last: None,
@@ -155,6 +159,9 @@ impl Coordinator {
                     fx.send(from, Message::Slowest { attempt, watermark: *slowest });
                 }
             }
+            Message::Kept(Done::Newest(JOB_FAILED)) => {
+                self.phase = Phase::Failed { is_stored: true }
+            }
             Message::Kept(Done::Newest(checkpoint)) => {
                 let is_it = |(cut, _): &mut (Cut, Span)| cut.checkpoint == checkpoint;
                 if let Some((cut, took)) = self.writing.take_if(is_it) {
@@ -188,7 +195,7 @@ impl Coordinator {
     /// A worker is there. One that is in another life than before has lost its tasks.
     fn hear(&mut self, worker: NodeId, life: u64, fx: &mut Fx<'_>) {
         let known = self.workers.insert(worker, (life, fx.now()));
-        if self.phase == Phase::Failed {
+        if matches!(self.phase, Phase::Failed { .. }) {
             // The word that the job is given up may have been lost.
             fx.send(worker, Message::Cancel(Message::EVERYTHING));
         }
@@ -293,7 +300,7 @@ impl Coordinator {
             }
         }
         if self.phase != Phase::Running {
-            return;
+            return self.store_failure(fx);
         }
         self.write(fx);
         for region in 0..self.regions.len() {
@@ -351,7 +358,8 @@ impl Coordinator {
         }
         fx.band(&goes_back_to(self.complete), "recovery", after.is_some());
         let Some(after) = after else {
-            self.phase = Phase::Failed;
+            self.phase = Phase::Failed { is_stored: false };
+            self.store_failure(fx);
             fx.count("jobs_failed", 1);
             return;
         };
@@ -360,8 +368,31 @@ impl Coordinator {
         fx.arm(Timer::Restart, after);
     }
 
-    /// Gives up the checkpoints under way.
+    /// Persists a permanent failure, so that no later coordinator restarts the job.
+    fn store_failure(&mut self, fx: &mut Fx<'_>) {
+        let Phase::Failed { is_stored: is_stored @ false } = &mut self.phase else { return };
+        let (checkpoint, savepoints, is_savepoint) = (JOB_FAILED, self.savepoints, false);
+        if let Some(epoch) = self.lease {
+            let failure = Put::Newest { epoch, checkpoint, savepoints, is_savepoint };
+            fx.send(one_of(Role::Store, 0, fx), Message::Put(failure));
+        } else {
+            fx.append(Kept::Complete { checkpoint, savepoints, is_savepoint });
+            *is_stored = true;
+        }
+    }
+
+    /// Starts the queued checkpoint if it can start. A savepoint that is due goes first.
+    fn start_queued(&mut self, fx: &mut Fx<'_>) {
+        let is_savepoint =
+            fx.config().savepoints.get(self.savepoints).is_some_and(|at| at.0 <= fx.now().0);
+        if self.is_queued && self.checkpoint(is_savepoint, fx) && is_savepoint {
+            fx.disarm(Timer::Savepoint);
+        }
+    }
+
+    /// Aborts the checkpoints in progress and the queued one.
     fn abandon(&mut self, fx: &mut Fx<'_>) {
+        self.is_queued = false;
         for checkpoint in std::mem::take(&mut self.pending).into_keys() {
             fx.stage(&lane(checkpoint), "aborted");
             fx.disarm(Timer::Expire(checkpoint));
@@ -379,6 +410,7 @@ impl Coordinator {
             && self.pending.len() < most;
         let Some(cut) = self.cut(self.next, is_savepoint).filter(|_| may) else { return false };
         self.next += 1;
+        self.is_queued = false;
         if !fx.config().has_batches() {
             fx.arm(Timer::Expire(cut.checkpoint), config.timeout); // a batch takes what it takes
         }
@@ -464,6 +496,7 @@ impl Coordinator {
             fx.arm(Timer::Checkpoint, rhythm.max(pause));
         }
         self.end(fx);
+        self.start_queued(fx);
     }
 
     /// A savepoint is complete: the job goes on from it in its next shape.
@@ -491,6 +524,11 @@ impl Coordinator {
         }
         if fx.config().rhythm().is_some() {
             let last = *self.last.get_or_insert(self.next);
+            if last == self.next && !fx.config().has_batches() {
+                // The final checkpoint does not wait for the interval.
+                self.is_queued = true;
+                self.start_queued(fx);
+            }
             let is_safe = |sink: usize| {
                 graph.sink(sink) != Some(Sink::Transactional) || self.ended[&sink] >= last
             };
@@ -509,7 +547,12 @@ impl Coordinator {
         match timer {
             Timer::Repeat => self.repeat(fx),
             Timer::Checkpoint => {
-                self.checkpoint(false, fx);
+                // After a batch or a minimum pause, `completed` sets this timer again.
+                let can_queue =
+                    !fx.config().has_batches() && fx.config().checkpointing.min_pause == Span::ZERO;
+                if !self.checkpoint(false, fx) && can_queue {
+                    self.is_queued |= !self.pending.is_empty() || self.writing.is_some();
+                }
                 if let Some(rhythm) = fx.config().rhythm().filter(|_| !fx.config().has_batches()) {
                     fx.arm(Timer::Checkpoint, rhythm);
                 }
@@ -528,6 +571,7 @@ impl Coordinator {
                 if pending.cut.is_savepoint {
                     fx.arm(Timer::Savepoint, fx.config().resend);
                 }
+                self.start_queued(fx);
             }
             Timer::Restart if self.phase == Phase::Running => {
                 for region in &mut self.regions {
@@ -560,7 +604,7 @@ impl Coordinator {
         let is = |what: fn(&Region) -> bool| self.regions.iter().any(what);
         let rank = match self.phase {
             Phase::Finished { .. } => "finished",
-            Phase::Failed => "failed",
+            Phase::Failed { .. } => "failed",
             Phase::Running if is(|region| matches!(region, Region::Backing)) => "backing-off",
             Phase::Running if is(|region| matches!(region, Region::Gathering(_))) => "gathering",
             Phase::Running if is(|region| matches!(region, Region::Deploying { .. })) => {

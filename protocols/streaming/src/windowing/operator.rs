@@ -231,6 +231,7 @@ impl<K: Clone + Debug + Ord + Hash, F: Fold> Windowing<K, F> {
         watermark: EventTime,
         fired: &mut Vec<Fired<K, F::State>>,
     ) {
+        let watermark = rules.closed_by(watermark);
         if watermark <= self.watermark {
             return;
         }

@@ -48,6 +48,13 @@ impl Rules {
         }
     }
 
+    /// The latest window end that a watermark closes. A Kafka Streams session includes the instant
+    /// one gap after its last record (`KStreamSessionWindowAggregate`).
+    pub(super) fn closed_by(&self, watermark: EventTime) -> EventTime {
+        let includes_end = self.profile == Profile::KafkaStreams && self.windows.are_sessions();
+        watermark.minus(Span::millis(includes_end.into()))
+    }
+
     /// The watermark from which on no window takes a record any more that happened at `time`.
     #[must_use]
     pub fn kept_until(&self, time: EventTime) -> EventTime {

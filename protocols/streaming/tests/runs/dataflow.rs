@@ -232,3 +232,60 @@ fn its_bugs_are_found() {
         assert!((0..50).any(is_found), "{slug} breaks {property} on some seed");
     }
 }
+
+#[test]
+fn a_bounded_job_takes_its_last_checkpoint_at_once() {
+    for pause in ["0s", "5m"] {
+        let mut plan =
+            job(|table| table["checkpointing"] = json!({ "interval": "20m", "min_pause": pause }));
+        plan.faults.clear();
+        plan.duration = Span::secs(11);
+        assert_eq!(holds(&plan, 1)[0].metrics["checkpoints"], 1);
+    }
+}
+
+#[test]
+fn a_due_checkpoint_starts_when_the_previous_one_completes() {
+    let mut plan = job(|table| {
+        table["operators"]["lines"]["source"] = json!({ "every": "100ms" });
+        table["checkpointing"]["copying"] = json!("400ms");
+    });
+    plan.faults.clear();
+    let metrics = run(&plan, 1).metrics;
+    let duration = metrics["checkpoint_ms_max"];
+    assert!((1_001..1_700).contains(&duration), "{duration}");
+    assert!(metrics["checkpoints"] >= 28_000 / duration, "{metrics:?}");
+}
+
+#[test]
+fn a_failed_job_stays_failed_under_a_new_coordinator() {
+    for coordinators in [1, 2] {
+        let mut failing = job(|table| {
+            table["restart"] = json!({ "never": {} });
+            table["lease"] = json!("2s");
+        });
+        let crash = Fault::Crash(Target::Nodes((3..3 + coordinators).map(NodeId).collect()));
+        failing.faults.push(PlannedFault::once(at(12_000), Some(Span::secs(1)), crash));
+        failing.nodes = plan(entry(), &[3, coordinators, 1, 1, 0], Vec::new()).nodes;
+        let metrics = run(&failing, 1).metrics;
+        assert_eq!(
+            ["jobs_failed", "jobs_finished", "attempts"].map(|name| metrics[name]),
+            [1, 0, 1]
+        );
+    }
+}
+
+#[test]
+fn kafka_streams_merges_sessions_that_are_exactly_one_gap_apart() {
+    for (second, row) in [("4s", "7s: 1 2"), ("4001ms", "7.001s: 2")] {
+        let rules = json!({ "windows": { "session": "3s" }, "profile": "kafka-streams-3.9" });
+        let plan = job(|table| {
+            table["operators"] = json!({
+                "clicks": { "source": { "times": ["1s", second] } },
+                "sessions": { "from": ["clicks"], "window": rules },
+                "out": { "from": ["sessions"], "sink": "plain", "rows": ["4s: 1", row] },
+            });
+        });
+        holds(&plan, 1);
+    }
+}
