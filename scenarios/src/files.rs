@@ -1,8 +1,10 @@
 //! Finding the text of a scenario: in the library, in a file, or in what a file builds on.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::io::ErrorKind;
 use std::path::{Component, Path, PathBuf};
+use std::sync::Arc;
 
 use crate::diagnose;
 use crate::library;
@@ -18,6 +20,8 @@ pub(crate) enum Origin {
     Bundled(String),
     /// A file.
     File(PathBuf),
+    /// A file in a snapshot, which maps paths to contents.
+    Snapshot(PathBuf, Arc<BTreeMap<String, String>>),
     /// Nowhere; it builds on nothing.
     Memory,
 }
@@ -82,8 +86,19 @@ pub(crate) fn open_base(
             }
             Ok(Found { origin: Origin::File(path), shown, bytes })
         }
+        Origin::Snapshot(file, files) => {
+            let path = file.parent().unwrap_or(Path::new("")).join(relative);
+            in_snapshot(path, files)
+                .ok_or_else(|| diagnose::missing_file(Some(site.clone()), base, None))
+        }
         Origin::Memory => Err(diagnose::missing_file(Some(site.clone()), base, None)),
     }
+}
+
+pub(crate) fn in_snapshot(path: PathBuf, files: &Arc<BTreeMap<String, String>>) -> Option<Found> {
+    let shown = path.display().to_string();
+    let bytes = files.get(&shown)?.clone().into_bytes();
+    Some(Found { origin: Origin::Snapshot(path, Arc::clone(files)), shown, bytes })
 }
 
 impl Origin {

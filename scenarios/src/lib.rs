@@ -47,7 +47,9 @@ pub mod validation;
 mod values;
 
 pub use faults_page::faults;
-pub use load::{Loaded, Request, Variants, load, load_all, load_all_text, load_text};
+pub use load::{
+    Loaded, Request, Variants, load, load_all, load_all_text, load_snapshot, load_text,
+};
 pub use matrix::{Axis, MOST_POINTS, Point, Setting};
 pub use reference::reference;
 pub use report::{Finding, Place, Report, Severity};

@@ -141,6 +141,29 @@ pub fn load_all_text(
     Draft::read(in_memory(text, request), request)?.all(catalog)
 }
 
+impl Variants {
+    /// The source texts by path, for [`load_snapshot`]. Not a stable API.
+    #[doc(hidden)]
+    pub fn snapshot(&self) -> BTreeMap<String, String> {
+        let sources = self.remarks.sources.0.iter();
+        sources.map(|source| (source.name.clone(), source.original().to_owned())).collect()
+    }
+}
+
+/// Like [`load_all`], but reads files from a [`Variants::snapshot`]. Not a stable API.
+#[doc(hidden)]
+pub fn load_snapshot(
+    snapshot: BTreeMap<String, String>,
+    request: &Request<'_>,
+    catalog: &[Entry],
+) -> Result<Variants, Report> {
+    match files::in_snapshot(request.source.into(), &Arc::new(snapshot)) {
+        Some(found) => Draft::read(found, request)?.all(catalog),
+        // A bundled scenario has no path.
+        None => load_all(request, catalog),
+    }
+}
+
 fn open(request: &Request<'_>) -> Result<Draft, Report> {
     match files::open(request.source) {
         Ok(found) => Draft::read(found, request),

@@ -129,7 +129,7 @@ impl Finding {
 /// color, so that a failed `unwrap` in a test shows each problem and its location.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Report {
-    sources: Sources,
+    pub(crate) sources: Sources,
     findings: Vec<Finding>,
 }
 

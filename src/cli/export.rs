@@ -13,7 +13,7 @@ use super::{Failure, print, say};
 /// Maximum size of an earlier export that can be recognized, in bytes.
 const MAX_BYTES: u64 = 256 << 20;
 
-#[derive(clap::Args, Debug)]
+#[derive(clap::Args, Clone, Debug)]
 pub(crate) struct Export {
     /// Also write every plot to this folder as SVG, with its data as CSV
     #[arg(id = "export", long = "export", value_name = "DIR", value_hint = clap::ValueHint::DirPath)]

@@ -81,6 +81,8 @@ enum Command {
     Run(run::Args),
     /// Run a scenario with many seeds in parallel and report the failures
     Sweep(sweep::Args),
+    /// Combine the shards of a sweep into the result of the whole sweep
+    Merge(sweep::merge::Args),
     /// Reduce a failing run to a minimal scenario and explain the failure
     Shrink(shrink::Args),
     /// Compare two scenarios, or two configurations of one, using the same seeds
@@ -177,6 +179,7 @@ fn dispatch(catalog: &[Entry], command: &Command, before_run: BeforeRun) -> Resu
     match command {
         Command::Run(args) => run::main(catalog, args, before_run),
         Command::Sweep(args) => sweep::main(catalog, args),
+        Command::Merge(args) => sweep::merge::main(catalog, args),
         Command::Shrink(args) => shrink::main(catalog, args),
         Command::Compare(args) => compare::main(catalog, args),
         Command::Search(args) => search::main(catalog, args),

@@ -19,7 +19,7 @@ use super::{Failure, progress, say};
 const MAX_SEEDS: u64 = 100_000_000;
 
 /// Which scenario, and what to change in it.
-#[derive(clap::Args, Debug, Clone)]
+#[derive(clap::Args, Debug, Clone, serde::Serialize, serde::Deserialize)]
 pub(crate) struct Scenario {
     /// A bundled scenario (see `list scenarios`) or the path of a scenario file
     #[arg(value_name = "SCENARIO", value_hint = clap::ValueHint::FilePath)]

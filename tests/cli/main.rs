@@ -32,6 +32,7 @@ mod replay;
 mod report;
 mod results;
 mod search;
+mod shards;
 mod shells;
 mod shrink;
 mod stored;

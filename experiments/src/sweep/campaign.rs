@@ -72,7 +72,7 @@ impl Sweep<'_> {
         }
         let entry = &self.loaded.entry;
         let plan = exec::plan(self.loaded, seed)?;
-        let repeated = repeats(seed, self.config.seeds.start);
+        let repeated = repeats(seed, self.first_seed);
         let (watch, run) =
             (self.config.options.watch(), |watch: &Watch| exec::run(entry, &plan, seed, watch));
         let record = if repeated { determinism::run_twice(&watch, run) } else { run(&watch) }?;

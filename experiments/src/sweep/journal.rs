@@ -20,6 +20,8 @@ use crate::error::Failure;
 use crate::files::sync_folder_of;
 use crate::text::{clean, shown, why};
 
+/// The name of the file in a sweep's folder.
+pub const JOURNAL: &str = "journal.jsonl";
 /// Bytes that may wait for the disk.
 const BATCH: usize = 1 << 20;
 /// What stands before and behind the checksum of a line, and at its end.
@@ -28,6 +30,17 @@ const BEHIND: &str = "\",\"line\":";
 const END: &str = "}\n";
 /// Hexadecimal digits of a checksum.
 const CHECK: usize = 16;
+
+/// What to do with the rows that a journal already has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Reuse {
+    Never,
+    /// Keep them, and fail if another build wrote them.
+    Always,
+    /// Keep them, unless another build wrote them.
+    IfCompatible,
+}
 
 /// Whose results a journal holds.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -47,6 +60,8 @@ pub(super) struct Owner {
 pub(super) struct Place {
     offset: u64,
     length: usize,
+    /// The CRC-32 of the line, to compare rows without reading them.
+    pub(super) crc: u32,
     /// How the run ended.
     pub(super) verdict: Judgement,
     /// Whether it was repeated.
@@ -66,11 +81,13 @@ struct Outline {
 pub(super) struct Found {
     /// Where each seed's row stands.
     pub(super) known: BTreeMap<u64, Place>,
+    /// Whether the rows are still in the file after it was opened.
+    pub(super) is_kept: bool,
     /// Lines that are damaged.
     pub(super) damaged: u64,
     /// Up to where the lines are whole.
-    end: u64,
-    owner: Option<Owner>,
+    pub(super) end: u64,
+    pub(super) owner: Option<Owner>,
 }
 
 /// A journal that is being written, by this process alone.
@@ -88,13 +105,12 @@ pub struct Journal {
 
 impl Journal {
     /// Opens the journal in a folder, which is made where it is missing, and reads what is there.
-    /// With `resume` that is kept, and must be the owner's.
     pub(super) fn open(
         folder: &Path,
         owner: &Owner,
-        resume: bool,
+        reuse: Reuse,
     ) -> Result<(Journal, Found), Failure> {
-        let path = folder.join("journal.jsonl");
+        let path = folder.join(JOURNAL);
         let open = || {
             std::fs::create_dir_all(folder)?;
             OpenOptions::new().read(true).write(true).create(true).truncate(false).open(&path)
@@ -111,13 +127,14 @@ impl Journal {
             // Some network file systems have no locks; then nobody is protected from himself.
             Err(TryLockError::Error(_)) => {}
         }
-        let found = scan(&file).map_err(|error| unwritable(&path, &error))?;
-        if resume {
+        let mut found = scan(&file).map_err(|error| unwritable(&path, &error))?;
+        found.is_kept = reuse != Reuse::Never && found.owner.as_ref() == Some(owner);
+        if reuse == Reuse::Always {
             found.check_owner(&path, owner)?;
         }
         let mut journal =
             Journal { path, file, end: found.end, waiting: Vec::new(), kept: 0, rows_waiting: 0 };
-        let begun = journal.begin(owner, resume && found.owner.is_some());
+        let begun = journal.begin(owner, found.is_kept);
         begun.map_err(|error| unwritable(&journal.path, &error))?;
         Ok((journal, found))
     }
@@ -147,6 +164,7 @@ impl Journal {
         let place = Place {
             offset: self.end,
             length: text.len(),
+            crc: crc32fast::hash(text.as_bytes()),
             verdict: row.verdict,
             repeated: row.repeated,
         };
@@ -191,14 +209,19 @@ impl Journal {
         if place.offset >= self.written() {
             self.keep()?;
         }
-        let mut bytes = vec![0; place.length];
-        let read = self
-            .file
-            .seek(SeekFrom::Start(place.offset))
-            .and_then(|_| self.file.read_exact(&mut bytes));
-        read.map_err(|error| unreadable(&self.path, &why(&error)))?;
-        let row = body(&bytes).and_then(|text| serde_json::from_str(text).ok());
-        row.ok_or_else(|| unreadable(&self.path, "a line changed while it was in use"))
+        place.read(&self.file, &self.path)
+    }
+}
+
+impl Place {
+    pub(super) fn read(&self, mut file: &File, path: &Path) -> Result<Row, Failure> {
+        let mut bytes = vec![0; self.length];
+        let read =
+            file.seek(SeekFrom::Start(self.offset)).and_then(|_| file.read_exact(&mut bytes));
+        read.map_err(|error| unreadable(path, &why(&error)))?;
+        let text = body(&bytes).filter(|_| crc32fast::hash(&bytes) == self.crc);
+        let row = text.and_then(|text| serde_json::from_str(text).ok());
+        row.ok_or_else(|| unreadable(path, "a line changed while it was in use"))
     }
 }
 
@@ -246,7 +269,7 @@ fn body(line: &[u8]) -> Option<&str> {
 }
 
 /// Reads all lines. Of several about one seed the last counts: it was run again for a reason.
-fn scan(mut file: &File) -> io::Result<Found> {
+pub(super) fn scan(mut file: &File) -> io::Result<Found> {
     file.seek(SeekFrom::Start(0))?;
     let mut reader = BufReader::with_capacity(1 << 16, file);
     let mut found = Found::default();
@@ -265,7 +288,10 @@ fn scan(mut file: &File) -> io::Result<Found> {
             }
         } else if let Some(row) = text.and_then(|text| serde_json::from_str::<Outline>(text).ok()) {
             let Outline { seed, verdict, repeated } = row;
-            found.known.insert(seed, Place { offset, length, verdict, repeated });
+            found.known.insert(
+                seed,
+                Place { offset, length, crc: crc32fast::hash(&line), verdict, repeated },
+            );
         } else {
             found.damaged += 1;
         }
@@ -331,7 +357,7 @@ mod tests {
     }
 
     fn open(folder: &Path, resume: bool) -> Result<(Journal, Found), Failure> {
-        Journal::open(folder, &owner(), resume)
+        Journal::open(folder, &owner(), if resume { Reuse::Always } else { Reuse::Never })
     }
 
     /// Writes the rows and gives back the bytes of the journal.
@@ -407,7 +433,8 @@ mod tests {
             (Owner { build: "c".to_owned(), ..owner() }, "another build"),
             (Owner { key: "l".to_owned(), ..owner() }, "belongs to another sweep"),
         ] {
-            let Err(Failure::Message { what, .. }) = Journal::open(folder.path(), &other, true)
+            let Err(Failure::Message { what, .. }) =
+                Journal::open(folder.path(), &other, Reuse::Always)
             else {
                 panic!("{other:?} is taken in");
             };

@@ -6,9 +6,11 @@ mod build;
 mod campaign;
 mod column;
 mod journal;
+mod merge;
 mod minimal;
 mod pooled;
 mod row;
+mod shard;
 mod summary;
 mod tally;
 
@@ -32,8 +34,10 @@ use crate::runner::{Options, Runner, lock};
 
 pub use against::{Against, Median, read_earlier};
 pub use column::{Band, Distribution};
-pub use journal::Journal;
+pub use journal::{JOURNAL, Journal, Reuse};
+pub use merge::{Coverage, Merge};
 pub use row::{LATENCIES, Unit};
+pub use shard::Shard;
 pub use summary::{Facts, Outcome, PlotData, Summary};
 pub use tally::Hits;
 
@@ -45,8 +49,9 @@ pub struct Config {
     pub seeds: Range<u64>,
     /// Stop at the lowest failing seed.
     pub fail_fast: bool,
-    /// Reuse the rows in the journal.
-    pub resume: bool,
+    /// Run only this part of the seeds.
+    pub shard: Option<Shard>,
+    pub reuse: Reuse,
     /// Number of failures that the summary describes.
     pub failures: usize,
     pub options: Options,
@@ -54,8 +59,9 @@ pub struct Config {
 
 /// What the journal contained when it was opened.
 pub struct Recovered {
-    /// Seeds that are reused when resuming, and discarded otherwise.
     pub seeds: u64,
+    /// Whether those seeds are reused or were discarded.
+    pub is_kept: bool,
     pub damaged_lines: u64,
 }
 
@@ -63,6 +69,8 @@ pub struct Recovered {
 pub struct Sweep<'a> {
     loaded: &'a Loaded,
     config: Config,
+    /// The first seed of the whole sweep, even in a shard.
+    first_seed: u64,
     started: Instant,
     /// Journal positions of the reused rows and of the rows that did not pass.
     places: BTreeMap<u64, Place>,
@@ -76,26 +84,33 @@ impl<'a> Sweep<'a> {
     /// Opens the journal in a subfolder of `parent`.
     pub fn open(
         loaded: &'a Loaded,
-        config: Config,
+        mut config: Config,
         parent: &Path,
     ) -> Result<(Sweep<'a>, Recovered), Failure> {
         let owner = owner(loaded, config.options.check_budget);
-        let folder = parent.join(format!("sweep-{}", &owner.key[..SHORT]));
+        let first_seed = config.seeds.start;
+        let mut name = format!("sweep-{}", &owner.key[..SHORT]);
+        if let Some(shard) = config.shard {
+            config.seeds = shard.seeds(&config.seeds);
+            name += &format!("-shard-{}-of-{}", shard.index, shard.count);
+        }
+        let folder = parent.join(name);
         let started = Instant::now();
-        let (journal, found) = Journal::open(&folder, &owner, config.resume)?;
+        let (journal, found) = Journal::open(&folder, &owner, config.reuse)?;
         let mut places = found.known;
-        let seeds = if config.resume {
+        let seeds = if found.is_kept {
             // Which seeds get the determinism check depends on where the range starts.
             places.retain(|seed, place| {
-                config.seeds.contains(seed) && place.repeated == repeats(*seed, config.seeds.start)
+                config.seeds.contains(seed) && place.repeated == repeats(*seed, first_seed)
             });
             places.len()
         } else {
             std::mem::take(&mut places).len()
         };
-        let recovered = Recovered { seeds: seeds as u64, damaged_lines: found.damaged };
+        let recovered =
+            Recovered { seeds: seeds as u64, is_kept: found.is_kept, damaged_lines: found.damaged };
         let journal = Arc::new(Mutex::new(journal));
-        Ok((Sweep { loaded, config, started, places, folder, journal }, recovered))
+        Ok((Sweep { loaded, config, first_seed, started, places, folder, journal }, recovered))
     }
 
     /// Runs the missing seeds and summarizes all of them, in comparison with `old` if given.
@@ -147,7 +162,9 @@ impl<'a> Sweep<'a> {
             let probe = numbers.probes.iter().any(|hits| hits.name == *name && hits.seeds > 0);
             probe || facts.metrics.iter().any(|band| band.name == *name && band.most > 0)
         };
-        let reaches = loaded.swarm.iter().flat_map(|swarm| swarm.reaches(tally.runs));
+        // Coverage targets apply to the whole sweep.
+        let swarm = loaded.swarm.iter().filter(|_| config.shard.is_none());
+        let reaches = swarm.flat_map(|swarm| swarm.reaches(tally.runs));
         let unreached = reaches.filter(|name| !hit(name)).cloned().collect();
         Ok(Summary {
             passed: tally.runs - failed - inconclusive,

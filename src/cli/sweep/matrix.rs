@@ -5,12 +5,11 @@ use rehearsal_experiments::table::table;
 use rehearsal_experiments::violations::reasons;
 use rehearsal_reports::sweep::MatrixSweep;
 use rehearsal_scenarios::{Point, Variants};
-use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::record::Judgement;
 use rehearsal_sim::simulation::Digest;
 use serde::Serialize;
 
-use super::{Args, execute, junit};
+use super::{Job, execute, junit};
 use crate::cli::print::{self, BOLD, PLAIN};
 use crate::cli::results::{PAGE, Shelf};
 use crate::cli::variants::Page;
@@ -31,25 +30,27 @@ struct Output<'a> {
     points: Vec<OutputPoint<'a, &'a Summary>>,
 }
 
-pub(super) fn main(catalog: &[Entry], args: &Args, variants: &Variants) -> Result<Exit, Failure> {
-    if args.against.is_some() {
+pub(super) fn main(job: &Job<'_>) -> Result<Exit, Failure> {
+    let Job { args, variants, .. } = job;
+    let seeds = args.own_seeds();
+    if args.output.against.is_some() {
         return Err(Failure::new(
             "--against compares sweeps of a single point, but this scenario has a matrix",
             "select one with --point N",
         ));
     }
     let Variants { title, axes, points, theory, .. } = variants;
-    let shelf = Shelf::below(&args.out, &points[0].name)?;
+    let shelf = Shelf::below(&args.output.out, &points[0].name)?;
     let mut overview = MatrixSweep::new(
         title.clone(),
-        args.scenario.again("sweep", &args.seeds),
+        args.scenario.again("sweep", &seeds),
         axes.iter().map(shown_axis).collect(),
         theory.iter().cloned().map(drawn_theory).collect(),
     );
     let (mut summaries, mut suites, mut key) = (Vec::new(), Vec::new(), Digest::default());
     for loaded in points {
         let point = loaded.point.as_ref().expect("a point of a matrix");
-        let finished = execute(catalog, args, loaded, &shelf, None)?;
+        let finished = execute(job, loaded, &shelf, None)?;
         finished.store()?;
         let folder = finished.sweep.folder.file_name().unwrap_or_default().to_string_lossy();
         overview.push(value_indexes(axes, point), format!("../{folder}/{PAGE}"), finished.report);
@@ -69,7 +70,7 @@ pub(super) fn main(catalog: &[Entry], args: &Args, variants: &Variants) -> Resul
         scenario: &points[0].plan.scenario,
         title,
         version: env!("CARGO_PKG_VERSION"),
-        seeds: [args.seeds.start, args.seeds.end],
+        seeds: [seeds.start, seeds.end],
         verdict: worst.unwrap_or(Judgement::Pass),
         axes: axes.iter().map(OutputAxis::of).collect(),
         points: summaries.iter().map(|(point, summary)| OutputPoint::of(point, summary)).collect(),
@@ -78,10 +79,10 @@ pub(super) fn main(catalog: &[Entry], args: &Args, variants: &Variants) -> Resul
         html: overview.page(),
         plots: overview.plots(),
         json: serde_json::to_string(&output).expect("a summary is plain data"),
-        text: (!args.json).then(|| text(&output, &summaries, points.len())),
+        text: (!args.output.json).then(|| text(&output, &summaries, points.len())),
     };
-    let junit = junit::save(args.junit.as_deref(), &suites);
-    page.publish(&shelf, "matrix", &key.to_string()[..8], &args.export).and(junit)?;
+    let junit = junit::save(args.output.junit.as_deref(), &suites);
+    page.publish(&shelf, "matrix", &key.to_string()[..8], &args.output.export).and(junit)?;
     Ok(run::exit(output.verdict))
 }
 

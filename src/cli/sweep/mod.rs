@@ -2,7 +2,9 @@
 
 mod against;
 mod junit;
+mod manifest;
 mod matrix;
+pub(super) mod merge;
 mod page;
 mod table;
 
@@ -13,13 +15,14 @@ use std::sync::{Arc, Mutex};
 use rehearsal_experiments::host::Host;
 use rehearsal_experiments::runner::lock;
 use rehearsal_experiments::sweep::{
-    Config, Facts, Journal, Recovered, Summary, Sweep, read_earlier,
+    Config, Facts, Journal, Merge, Recovered, Reuse, Shard, Summary, Sweep, read_earlier,
 };
 use rehearsal_reports::sweep::SweepReport;
-use rehearsal_scenarios::Loaded;
+use rehearsal_scenarios::{Loaded, Variants};
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::record::Judgement;
 
+use self::manifest::Manifest;
 use super::export::Export;
 use super::overwrite::{self, Kind};
 use super::results::{self, PAGE, Shelf};
@@ -32,6 +35,9 @@ pub(crate) struct Args {
     /// --fail-fast
     #[arg(long, value_name = "A..B", value_parser = options::seeds, allow_negative_numbers = true)]
     seeds: Range<u64>,
+    /// Run only part I of N of the seeds, with I from 1; `merge` combines the parts
+    #[arg(long, value_name = "I/N")]
+    shard: Option<Shard>,
     /// Number of threads (1 to 1024); does not affect results [default: all cores]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024))]
     jobs: Option<u16>,
@@ -41,6 +47,27 @@ pub(crate) struct Args {
     /// Resume an interrupted sweep, skipping the seeds in its journal
     #[arg(long)]
     resume: bool,
+    #[command(flatten)]
+    output: Output,
+    #[command(flatten)]
+    scenario: options::Scenario,
+}
+
+impl Args {
+    /// The seeds that this process runs.
+    fn own_seeds(&self) -> Range<u64> {
+        self.shard.map_or(self.seeds.clone(), |shard| shard.seeds(&self.seeds))
+    }
+
+    fn seed_count(&self) -> u64 {
+        let Range { start, end } = self.own_seeds();
+        end - start
+    }
+}
+
+/// The options that `sweep` and `merge` share.
+#[derive(clap::Args, Clone, Debug)]
+struct Output {
     /// Compare with the sweep.json of an earlier sweep
     #[arg(long, value_name = "OLD.json")]
     against: Option<PathBuf>,
@@ -50,9 +77,9 @@ pub(crate) struct Args {
     /// Print one JSON object instead of text
     #[arg(long)]
     json: bool,
-    /// Maximum number of failing seeds to describe
-    #[arg(long, value_name = "N", default_value_t = 5)]
-    failures: usize,
+    /// Maximum number of failing seeds to describe [default: 5]
+    #[arg(long, value_name = "N")]
+    failures: Option<usize>,
     /// Do not shrink the first failures to minimal scenarios
     #[arg(long)]
     no_shrink: bool,
@@ -61,8 +88,14 @@ pub(crate) struct Args {
     out: PathBuf,
     #[command(flatten)]
     export: Export,
-    #[command(flatten)]
-    scenario: options::Scenario,
+}
+
+/// A sweep to run, or to assemble from the rows of its shards.
+struct Job<'a> {
+    catalog: &'a [Entry],
+    args: &'a Args,
+    variants: &'a Variants,
+    merge: Option<&'a Merge>,
 }
 
 pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
@@ -70,24 +103,51 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
         options::limit_seeds(&args.seeds, "--fail-fast")?;
     }
     options::warn_unused_seed(&args.scenario.set, args.seeds.start);
-    args.export.probe()?;
+    args.output.export.probe()?;
     let variants = args.scenario.load_all(catalog)?;
+    run_job(&Job { catalog, args, variants: &variants, merge: None })
+}
+
+fn run_job(job: &Job<'_>) -> Result<Exit, Failure> {
+    let Job { args, variants, .. } = job;
+    if let Some(shard) = args.shard.filter(|_| args.seed_count() == 0) {
+        return empty_shard(job, shard);
+    }
     if !variants.axes.is_empty() && args.scenario.point.is_none() {
-        return matrix::main(catalog, args, &variants);
+        return matrix::main(job);
     }
     let loaded = &variants.points[0];
     let of = (loaded.plan.scenario.as_str(), loaded.entry.name);
-    let old = args.against.as_deref().map(|path| read_earlier(path, of, &args.seeds));
+    let old = args.output.against.as_deref().map(|path| read_earlier(path, of, &args.own_seeds()));
     let old = old.transpose()?;
-    let shelf = Shelf::below(&args.out, &loaded.name)?;
-    let mut finished = execute(catalog, args, loaded, &shelf, old.as_ref())?;
+    let shelf = Shelf::below(&args.output.out, &loaded.name)?;
+    let mut finished = execute(job, loaded, &shelf, old.as_ref())?;
     let suite = (loaded.plan.scenario.clone(), std::mem::take(&mut finished.test_cases));
-    let written = junit::save(args.junit.as_deref(), &[suite]).and_then(|()| finished.store());
+    let written =
+        junit::save(args.output.junit.as_deref(), &[suite]).and_then(|()| finished.store());
     // Print the results even if they could not be stored.
-    say::out(&if args.json { finished.json() } else { finished.text(written.is_ok())? })?;
+    say::out(&if args.output.json { finished.json() } else { finished.text(written.is_ok())? })?;
     written?;
-    args.export.write(&finished.report.plots(), args.json)?;
+    args.output.export.write(&finished.report.plots(), args.output.json)?;
     Ok(run::exit(finished.summary.verdict()))
+}
+
+/// A shard has no seeds if there are more shards than seeds. It still leaves a folder for `merge`.
+fn empty_shard(job: &Job<'_>, shard: Shard) -> Result<Exit, Failure> {
+    let (args, loaded) = (job.args, &job.variants.points[0]);
+    open(job, loaded, &Shelf::below(&args.output.out, &loaded.name)?)?;
+    junit::save(args.output.junit.as_deref(), &[])?;
+    let object = serde_json::json!({
+        "scenario": loaded.plan.scenario,
+        "seeds": [args.seeds.end, args.seeds.end],
+        "passed": 0,
+        "failed": 0,
+        "inconclusive": 0,
+        "digests": [],
+    });
+    let text = format!("shard {shard} of seeds {:?} is empty\n", args.seeds);
+    say::out(&if args.output.json { format!("{object}\n") } else { text })?;
+    Ok(Exit::Held)
 }
 
 /// The results of sweeping one scenario or matrix point.
@@ -129,26 +189,45 @@ impl Finished<'_> {
     }
 }
 
+fn open<'a>(
+    job: &Job<'_>,
+    loaded: &'a Loaded,
+    shelf: &Shelf,
+) -> Result<(Sweep<'a>, Recovered), Failure> {
+    let args = job.args;
+    let config = Config {
+        seeds: args.seeds.clone(),
+        shard: args.shard,
+        fail_fast: args.fail_fast,
+        reuse: match job.merge {
+            Some(_) => Reuse::IfCompatible,
+            None if args.resume => Reuse::Always,
+            None => Reuse::Never,
+        },
+        failures: args.output.failures.unwrap_or(5),
+        options: options::runner(args.jobs, args.scenario.check_budget),
+    };
+    let (sweep, recovered) = Sweep::open(loaded, config, shelf.folder())?;
+    Manifest::write(args, job.variants, &sweep.folder)?;
+    Ok((sweep, recovered))
+}
+
 fn execute<'a>(
-    catalog: &[Entry],
-    args: &Args,
+    job: &Job<'_>,
     loaded: &'a Loaded,
     shelf: &Shelf,
     old: Option<&Facts>,
 ) -> Result<Finished<'a>, Failure> {
+    let Job { catalog, args, merge, .. } = *job;
     let scenario = args.scenario.at(loaded.point.as_ref().map(|point| point.number));
-    let config = Config {
-        seeds: args.seeds.clone(),
-        fail_fast: args.fail_fast,
-        resume: args.resume,
-        failures: args.failures,
-        options: options::runner(args.jobs, args.scenario.check_budget),
-    };
-    let (mut sweep, recovered) = Sweep::open(loaded, config, shelf.folder())?;
+    let (mut sweep, recovered) = open(job, loaded, shelf)?;
     let file = probe_outputs(args, &sweep.folder)?;
     print_recovered(args, &recovered, lock(&sweep.journal).path());
-    let known = if args.resume { recovered.seeds } else { 0 };
-    let _last_words = last_words(args, Arc::clone(&sweep.journal), known);
+    if let Some(merge) = merge {
+        sweep.import(merge)?;
+    }
+    let known = if recovered.is_kept { recovered.seeds } else { 0 };
+    let _last_words = merge.is_none().then(|| last_words(args, Arc::clone(&sweep.journal), known));
     let mut summary = sweep.run(old, &|head| scenario.reproduce(head))?;
     let is_idle = summary.verdict() == Judgement::Pass
         && idle::sweep(&summary, !loaded.plan.expectations.is_empty());
@@ -156,10 +235,10 @@ fn execute<'a>(
         say::warn(idle::REASON);
         summary.inconclusive += std::mem::take(&mut summary.passed);
         summary.unexercised_seeds.clear();
-        summary.facts.inconclusive_seeds = args.seeds.clone().collect();
+        summary.facts.inconclusive_seeds = args.own_seeds().collect();
         summary.legally_stuck = 0;
     }
-    if !args.no_shrink {
+    if !args.output.no_shrink {
         sweep.shrink_failures(&mut summary, catalog, &|seed, text| {
             let file = sweep.folder.join(format!("minimal-{seed}.toml"));
             let written = shrink::put(&file, text).inspect_err(|failure| {
@@ -173,7 +252,7 @@ fn execute<'a>(
         let reproduce = scenario.reproduce(&head);
         Ok((head, reproduce))
     };
-    let test_cases = match args.junit {
+    let test_cases = match args.output.junit {
         Some(_) => junit::cases(&summary, is_idle, &mut describe)?,
         None => Vec::new(),
     };
@@ -189,13 +268,14 @@ fn execute<'a>(
 /// of `--against`.
 fn probe_outputs(args: &Args, folder: &Path) -> Result<PathBuf, Failure> {
     let mut file = folder.join("sweep.json");
-    if args.against.as_ref().is_some_and(|baseline| overwrite::is_same_file(baseline, &file)) {
+    if args.output.against.as_ref().is_some_and(|baseline| overwrite::is_same_file(baseline, &file))
+    {
         file.set_file_name("sweep-new.json");
         say::warn(&format!("keeping the --against file; writing {}", results::shown(&file)));
     }
     let (page, plots) = (folder.join(PAGE), folder.join(stored::PLOTS));
     for (output, kind) in [(&file, Kind::Sweep), (&page, Kind::Page), (&plots, Kind::Record)] {
-        if let Some(junit) = &args.junit {
+        if let Some(junit) = &args.output.junit {
             overwrite::check_distinct(junit, output)?;
         }
         results::probe_output(output, kind)?;
@@ -206,13 +286,13 @@ fn probe_outputs(args: &Args, folder: &Path) -> Result<PathBuf, Failure> {
 fn print_recovered(args: &Args, recovered: &Recovered, journal: &Path) {
     let path = results::shown(journal);
     if args.resume {
-        let [known, all] = [recovered.seeds, args.seeds.end - args.seeds.start].map(print::grouped);
+        let [known, all] = [recovered.seeds, args.seed_count()].map(print::grouped);
         say::err(&format!("resuming: {known} of {all} seeds already completed\n"));
         if recovered.damaged_lines > 0 {
             let damaged = print::counted(recovered.damaged_lines, "damaged line");
             say::err(&format!("skipping {damaged} of {path}\n"));
         }
-    } else if recovered.seeds > 0 {
+    } else if recovered.seeds > 0 && !recovered.is_kept {
         let known = print::counted(recovered.seeds, "seed");
         say::err(&format!(
             "restarting and discarding the {known} in {path}; use --resume to continue a sweep\n"
@@ -223,7 +303,7 @@ fn print_recovered(args: &Args, recovered: &Recovered, journal: &Path) {
 /// What an interrupt does before the process ends: finished seeds are put on disk, and the user is
 /// told how to go on.
 fn last_words(args: &Args, journal: Arc<Mutex<Journal>>, known: u64) -> interrupt::LastWords {
-    let asked = print::grouped(args.seeds.end - args.seeds.start);
+    let asked = print::grouped(args.seed_count());
     let go_on = command_line(args);
     interrupt::last_words(move || {
         let mut journal = lock(&journal);
@@ -251,25 +331,28 @@ fn command_line(args: &Args) -> String {
     if let Some(jobs) = args.jobs {
         add("--jobs", &jobs.to_string());
     }
-    if args.failures != 5 {
-        add("--failures", &args.failures.to_string());
+    if let Some(shard) = args.shard {
+        add("--shard", &shard.to_string());
     }
-    if args.out != Path::new("results") {
-        add("--out", &args.out.display().to_string());
+    if let Some(failures) = args.output.failures {
+        add("--failures", &failures.to_string());
     }
-    if let Some(file) = &args.against {
+    if args.output.out != Path::new("results") {
+        add("--out", &args.output.out.display().to_string());
+    }
+    if let Some(file) = &args.output.against {
         add("--against", &file.display().to_string());
     }
-    if let Some(file) = &args.junit {
+    if let Some(file) = &args.output.junit {
         add("--junit", &file.display().to_string());
     }
-    if let Some(folder) = &args.export.folder {
+    if let Some(folder) = &args.output.export.folder {
         add("--export", &folder.display().to_string());
     }
     let flags = [
         (args.fail_fast, "--fail-fast"),
-        (args.no_shrink, "--no-shrink"),
-        (args.json, "--json"),
+        (args.output.no_shrink, "--no-shrink"),
+        (args.output.json, "--json"),
         (true, "--resume"),
     ];
     words.extend(flags.iter().filter(|(is_on, _)| *is_on).map(|(_, flag)| (*flag).to_owned()));

@@ -241,7 +241,7 @@ pub(super) fn value(value: i64, unit: Unit) -> String {
     format!("{sign}{text}")
 }
 
-/// A run that did not pass, with its last steps where it was traced.
+/// A run that did not pass, with its causal chain where it was traced.
 fn describe(
     out: &mut String,
     failure: &Outcome,
