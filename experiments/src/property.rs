@@ -14,14 +14,14 @@ use crate::text::path_argument;
 use crate::violations::violations;
 
 /// The shrinking budget of a failed test. It is small because proptest reruns failures many times.
-pub(crate) const BUDGET: Budget = Budget { runs: 300, events: 300_000 };
+pub(crate) const BUDGET: Budget = Budget { runs: 600, events: 600_000 };
 
 /// Runs a scenario, given as text, with every seed and asserts its properties and expectations.
 ///
 /// A scenario with a matrix runs at every point. The crate documentation has an example.
 ///
 /// # Panics
-/// On the first failing seed. The message contains the violation, the steps before it, a minimized
+/// On the first failing seed. The message contains the violation, its causal chain, a minimized
 /// scenario and the command to reproduce it. Also panics if a property is inconclusive, the scenario is
 /// invalid, or there are no seeds.
 #[track_caller]
@@ -203,7 +203,7 @@ fn check_seeds(
         evidence.add(&Totals::of(&record.head));
         let is_excused = loaded.swarm.is_some() && is_unexercised(&record.head);
         if record.head.verdict != Judgement::Pass && !is_excused {
-            // Once more, to see the last steps.
+            // The causal chain needs a trace.
             let (told, reproduce) = failure(loaded, &record.head, &run(&Watch::TRACED), file);
             return Err(told + &smaller(loaded, &record.head, search) + &reproduce);
         }

@@ -145,8 +145,19 @@ impl Variants {
     /// The source texts by path, for [`load_snapshot`]. Not a stable API.
     #[doc(hidden)]
     pub fn snapshot(&self) -> BTreeMap<String, String> {
-        let sources = self.remarks.sources.0.iter();
-        sources.map(|source| (source.name.clone(), source.original().to_owned())).collect()
+        let mut files = BTreeMap::new();
+        for source in &self.remarks.sources.0 {
+            let text = source.original();
+            let known: &mut String =
+                files.entry(source.name.clone()).or_insert_with(|| text.into());
+            if known != text {
+                // Each table that reads a properties file redacts the values that it does not use.
+                let pairs = known.split_inclusive('\n').zip(text.split_inclusive('\n'));
+                *known =
+                    pairs.map(|(old, new)| if old.contains("=...") { new } else { old }).collect();
+            }
+        }
+        files
     }
 }
 

@@ -5,6 +5,7 @@
 
 mod evidence;
 mod load;
+mod slice;
 mod trace;
 
 use std::borrow::Cow;

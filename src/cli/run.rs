@@ -37,7 +37,7 @@ pub(crate) struct Args {
     #[arg(long)]
     twice: bool,
     /// Do not record a trace. Long runs are much faster; violations are still detected, but are shown
-    /// without the preceding events
+    /// without their causal chain
     #[arg(long)]
     no_trace: bool,
     /// Also export the operation history: `history.edn` (Jepsen), `history.json` (elle-cli) and

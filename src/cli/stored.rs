@@ -6,6 +6,7 @@
 //! (36 MB of text for 20 s of Raft, 5 MB packed), and the reproduce line makes it again. The replay
 //! of the page is kept whole, in the columns that the page has (1 MB).
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, ErrorKind, Read, Seek as _, SeekFrom, Write as _};
 use std::path::Path;
@@ -184,7 +185,7 @@ fn pack(text: &[u8]) -> io::Result<Vec<u8>> {
     packed.finish()
 }
 
-/// The rows around the first violation, and which they are.
+/// The rows around the first violation and on its causal chain, with a description of them.
 fn window(record: &Record) -> (Trace, String) {
     let trace = &record.trace;
     let (kept, sentence) = match record.head.violations.first() {
@@ -198,14 +199,21 @@ fn window(record: &Record) -> (Trace, String) {
             let from = end.saturating_sub(ROWS_BEFORE);
             let to = (end + ROWS_AFTER).min(trace.len());
             let sentence = format!(
-                "at most {ROWS_BEFORE} up to the first violation and {ROWS_AFTER} after it"
+                "at most {ROWS_BEFORE} up to the first violation and {ROWS_AFTER} after it, \
+                 with its causal chain and earlier faults"
             );
             (from..to, sentence)
         }
     };
     let sentence = if kept.len() == trace.len() { String::new() } else { sentence };
-    // What the run itself left out stays as the page tells it.
-    (trace.stretch(kept), sentence)
+    let chain = record.head.violations.iter().take(1).flat_map(|first| record.causal_chain(first));
+    let chain: BTreeSet<_> = chain.flat_map(|row| [Some(row.id), row.cause]).flatten().collect();
+    let rows = trace.rows().take(kept.end).enumerate();
+    let rows = rows
+        .filter(|(index, row)| kept.contains(index) || chain.contains(&row.id) || row.is_fault());
+    let mut stored: Trace = rows.map(|(_, row)| row.to_row()).collect();
+    (stored.omitted, stored.window) = (trace.omitted, trace.window.clone());
+    (stored, sentence)
 }
 
 /// Reads a whole record.
@@ -379,7 +387,9 @@ mod tests {
         let (broken, steps): (Vec<TraceRow>, Vec<TraceRow>) =
             record.trace.to_rows().into_iter().partition(|row| row.kind == RowKind::Violation);
         let violation = broken[0].clone();
-        let many = |n: usize| steps.iter().cycle().take(n).cloned();
+        let many = |n: usize| {
+            steps.iter().filter(|row| row.kind == RowKind::Send).cycle().take(n).cloned()
+        };
         for (before, after) in [(3, 5_000), (5_000, 3), (5_000, 5_000), (3, 3)] {
             let at_ns = violation.at_ns;
             let later = many(after).map(|row| TraceRow { at_ns: at_ns + 1, ..row });
@@ -392,6 +402,10 @@ mod tests {
             assert!(draw(&packed).unwrap() == page, "{before} rows before, {after} after");
             let stored: Stored = decode(&packed[..]).unwrap();
             let kept = before.min(ROWS_BEFORE - 1) + 1 + after.min(ROWS_AFTER);
+            let first = before.saturating_sub(ROWS_BEFORE - 1) as u64;
+            let earlier = stored.record.trace.rows().filter(|row| row.id < first).count();
+            assert!(earlier <= 2 * record.causal_chain(&record.head.violations[0]).len());
+            let kept = kept + earlier;
             assert_eq!(stored.record.trace.len(), kept);
             assert_eq!(stored.rows_left_out, (before + 1 + after - kept) as u64);
             assert_eq!(stored.rows_kept.is_empty(), stored.rows_left_out == 0);

@@ -18,7 +18,7 @@ fn a_failure_tells_what_when_and_how_to_see_it_again() {
     let text = PING.replacen("duration", "bug = \"stale-answer\"\nduration", 1);
     let said = try_check(&text, 3..9, CATALOG).unwrap_err();
     assert!(said.starts_with("Ping (seed 3)\n\nviolated: answers_match\n"), "{said}");
-    assert!(said.contains("\n  the last steps before it:\n"), "{said}");
+    assert!(said.contains("\n  causal chain:\n"), "{said}");
     let ending =
         format!("\nreproduce: cargo run -- run FILE --seed 3\nwhere FILE has this text:\n\n{text}");
     assert!(said.ends_with(&ending), "{said}");

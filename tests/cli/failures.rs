@@ -1,4 +1,4 @@
-//! What a failure prints: the property, its source, when and where, the last steps, and a command
+//! What a failure prints: the property, its source, when and where, the causal chain, and a command
 //! line that shows it again.
 
 use crate::support::{Place, behind, words};
@@ -18,14 +18,10 @@ fn a_failure_tells_what_when_where_and_how_to_see_it_again() {
     assert!(lines[1].starts_with("  source:   ") && lines[1].len() > 20, "{failure}");
     assert!(lines[2].starts_with("  when:     0.") && lines[2].contains(" on client"), "{failure}");
     assert!(lines[3].starts_with("  what:     "), "{failure}");
-    assert_eq!(lines[4], "  the last steps before it:");
-    assert!(lines[5].trim_start().starts_with("time  n1") && lines[5].contains("client"));
-    let steps: Vec<&&str> = lines[6..].iter().take_while(|line| line.contains("s ")).collect();
-    assert_eq!(steps.len(), 10, "{failure}");
-    // Every step stands in one column: what is before and behind it is blank.
-    let column = lines[5].rfind("client").unwrap();
-    assert!(steps.iter().any(|step| step.len() > column && step[17..column].trim().is_empty()));
-    assert!(steps.iter().any(|step| step.len() < column || step[column..].trim().is_empty()));
+    assert_eq!(lines[4], "  causal chain:");
+    let steps: Vec<_> = lines[5..].iter().take_while(|line| !line.is_empty()).collect();
+    assert!(steps[0].contains("starts call 0"), "{failure}");
+    assert!(steps.last().unwrap().contains(" emits "), "{failure}");
 }
 
 #[test]
@@ -79,7 +75,7 @@ fn a_sweep_shows_the_first_failure_and_lines_for_the_others() {
     let place = Place::new();
     let args = ["sweep", "ping.toml", "--seeds", "4..8", "--bug", "stale-answer"];
     let said = place.run(&[&args[..], &["--failures", "2"]].concat()).exits(1);
-    assert_eq!(said.out.matches("the last steps before it:\n").count(), 1, "{}", said.out);
+    assert_eq!(said.out.matches("causal chain:\n").count(), 1, "{}", said.out);
     assert!(said.out.contains("\nseed 4: FAIL\n\nviolated: answers_match\n"), "{}", said.out);
     assert!(said.out.contains("\nseed 5: FAIL\n  answers_match at 0."), "{}", said.out);
     let found = said.same_everywhere();

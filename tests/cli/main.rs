@@ -2,6 +2,7 @@
 //! returns is compared with its contract (exit codes, fields, folders).
 
 mod browser;
+mod causal_chains;
 mod check;
 mod check_evidence;
 mod check_inputs;

@@ -77,7 +77,7 @@ fn the_story_is_told_and_the_lines_can_be_run() {
     let story = said.split_once("\nexplanation\n").expect("a story").1;
     let story = story.split_once("\n\n").expect("lines behind it").0;
     let sentences: Vec<&str> = story.lines().collect();
-    assert!((3..=12).contains(&sentences.len()), "{story}");
+    assert!(story.matches("emits VoteGranted").count() >= 2, "both votes: {story}");
     assert!(sentences.iter().all(|one| one.starts_with("  At ") && one.ends_with('.')), "{story}");
     assert!(story.contains(" crashes"), "{story}");
     let last = sentences.last().expect("a last sentence");

@@ -58,7 +58,8 @@ fn planted_bugs_take_few_fault_operations() {
             let small = small.unwrap_or_else(|why| panic!("{of}: {why:?}"));
             is_a_counterexample(&small, &of);
             assert_eq!(small.ended, Ended::Smallest, "{of}");
-            assert!((1..=12).contains(&small.story.len()), "{of}: {:?}", small.story);
+            let (last, steps) = small.story.split_last().expect(&of);
+            assert!(!steps.is_empty() && last.contains(&small.violation.message), "{of}: {last}");
             operations.push(small.after.fault_operations);
         }
     }

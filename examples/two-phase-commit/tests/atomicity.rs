@@ -13,6 +13,10 @@ fn announcing_before_logging_is_found() {
         let test = Scenarios::new(ENTRY).bug("announce-before-logging").seed(seed);
         let failure = test.try_check().unwrap_err();
         assert!(failure.contains("violated: atomicity"), "{failure}");
+        let chain = failure.split_once("causal chain:").unwrap().1.split_once("\n\n").unwrap().0;
+        let steps = ["), true)", "losing", "restarts", "), false)", "commit: false"];
+        let positions = steps.map(|step| chain.find(step).expect(chain));
+        assert!(positions.is_sorted() && chain.contains("commit: true"), "{chain}");
         println!("generator seed {seed}: {}", failure.lines().next().unwrap());
     }
 }

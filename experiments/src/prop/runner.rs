@@ -170,7 +170,7 @@ impl Days {
     /// exercised to standard error.
     ///
     /// # Panics
-    /// On the first failure. The message contains the violation, the steps before it, the minimized
+    /// On the first failure. The message contains the violation, its causal chain, the minimized
     /// scenario and the path where it was saved.
     #[track_caller]
     pub fn check(self, catalog: &[Entry]) {

@@ -173,8 +173,8 @@ fn a_failing_run_tells_its_story() {
         "§5.2",
         "at 5.234118s on n4, n5",
         "can not be placed",
-        "n4-&gt;n1 RequestVote#2",
-        "Last 10\u{a0}events",
+        "sends RequestVote#2 to n1",
+        "Causal chain",
         "rehearsal run raft/leader-crash --seed 7",
         "omits 38\u{a0}112\u{a0}events; it keeps the rows around the first fault and \
          the last rows of the run.",
@@ -229,34 +229,7 @@ fn faults_that_hit_no_node_are_reported() {
 }
 
 #[test]
-fn steps_say_their_kind_once() {
-    let mut record = two_leaders();
-    let mut rows = record.trace.to_rows();
-    let from = rows.len() - 7;
-    let texts = [
-        (RowKind::Timer, "timer Retry(65) rings"),
-        (RowKind::Call, "call 666: put(k3, 1)"),
-        (RowKind::Reply, "call 665 ends: 4"),
-        (RowKind::Boot, "boots again, with 1 record on disk"),
-        (RowKind::Note, "noteworthy"),
-        (RowKind::Send, "sends are told apart by their address"),
-    ];
-    for (row, (kind, text)) in rows[from..].iter_mut().zip(texts) {
-        (row.kind, row.text, row.node) = (kind, text.to_owned(), Some(0));
-        row.address.clear();
-    }
-    rows[from + 5].address = "n1->n2 Ping".to_owned();
-    record.trace = rows.into_iter().collect();
-    let page = page(&record);
-    for (_, text) in &texts[..4] {
-        assert!(page.contains(&format!("<td class=\"step\">{text}</td>")), "{text}");
-    }
-    assert!(page.contains("<span class=\"kind\">note</span> noteworthy"));
-    assert!(page.contains("<span class=\"kind\">send</span> <span class=\"address\">"));
-}
-
-#[test]
-fn what_was_measured_at_the_end_or_told_already_has_no_last_steps() {
+fn only_violations_with_a_cause_in_the_trace_have_a_chain() {
     for (kind, shown) in [
         (ViolationKind::Safety, true),
         (ViolationKind::Panic, true),
@@ -268,7 +241,7 @@ fn what_was_measured_at_the_end_or_told_already_has_no_last_steps() {
         let mut record = two_leaders();
         record.head.violations[0].kind = kind;
         let page = page(&record);
-        assert_eq!(page.contains("Last 10\u{a0}events"), shown, "{kind:?}");
+        assert_eq!(page.contains("Causal chain"), shown, "{kind:?}");
         assert_eq!(page.contains("The trace omits"), shown, "{kind:?}");
         assert!(page.contains("rehearsal replay raft/leader-crash --seed 7"));
     }

@@ -353,7 +353,13 @@ fn trace(at_ns: u64) -> Trace {
         row(0, RowKind::Note, Some(4), None, "", "became leader of epoch 3"),
         row(0, RowKind::Violation, Some(4), None, "", "election-safety: n4 and n5 lead epoch 3"),
     ];
-    let number = |(id, row)| TraceRow { id, ..row };
+    // The election of n4 is one chain, and that of n5 another.
+    let cause = |id: u64| match id - 38_112 {
+        3..=5 | 10 | 11 => Some(id - 1),
+        7 => Some(id - 2),
+        _ => None,
+    };
+    let number = |(id, row)| TraceRow { id, cause: cause(id), ..row };
     let mut trace: Trace = (38_112..).zip(rows).map(number).collect();
     trace.omitted = 38_112;
     trace.window = "the rows around the first fault and the last rows of the run".to_owned();

@@ -60,7 +60,7 @@ pub(super) struct Bench<'a> {
     /// its protocol was made for.
     warnings: usize,
     runner: &'a mut dyn Runner,
-    budget: Budget,
+    pub(super) budget: Budget,
     pub(super) spent: Spent,
     /// What was tried and did not fail.
     tried: BTreeSet<String>,
@@ -138,16 +138,14 @@ impl<'a> Bench<'a> {
         if warnings(&loaded) > self.warnings {
             return false;
         }
-        if self.spent.runs >= self.budget.runs || self.spent.events >= self.budget.events {
-            self.ended = Some(Ended::Budget);
+        if !self.has_budget() {
             return false;
         }
         let Some(record) = self.runner.run(&loaded.plan) else {
             self.ended = Some(Ended::Stopped);
             return false;
         };
-        self.spent.runs += 1;
-        self.spent.events = self.spent.events.saturating_add(record.head.events);
+        self.charge(&record);
         if self.goal.violation(&record).is_none() {
             return false;
         }
@@ -163,6 +161,24 @@ impl<'a> Bench<'a> {
         self.best = next;
         self.tell();
         true
+    }
+
+    /// Ends the search if the budget is spent.
+    fn has_budget(&mut self) -> bool {
+        if self.spent.runs >= self.budget.runs || self.spent.events >= self.budget.events {
+            self.ended.get_or_insert(Ended::Budget);
+        }
+        self.ended.is_none()
+    }
+
+    fn charge(&mut self, record: &Record) {
+        self.spent.runs += 1;
+        self.spent.events = self.spent.events.saturating_add(record.head.events);
+    }
+
+    /// Like [`Bench::trace`], but counts as a run of the search.
+    pub(super) fn trace_within_budget(&mut self) -> Option<Record> {
+        self.has_budget().then(|| self.trace())?.inspect(|record| self.charge(record))
     }
 
     /// Tells how far the search is.

@@ -55,7 +55,8 @@ pub(super) fn write(
 /// A text as lines of a comment.
 fn comment(text: &str) -> String {
     let mut lines = vec![String::from("#")];
-    for word in text.split_whitespace() {
+    // TOML forbids control characters in comments.
+    for word in text.replace(char::is_control, " ").split_whitespace() {
         let last = lines.last_mut().expect("there is a first line");
         if last.chars().count() + word.chars().count() < WIDTH || last == "#" {
             last.push(' ');

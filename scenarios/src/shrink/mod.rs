@@ -13,9 +13,10 @@ mod bench;
 mod cluster;
 mod ddmin;
 mod draft;
+mod explanation;
 mod faults;
 mod file;
-mod story;
+mod operations;
 mod strikes;
 mod times;
 mod workload;
@@ -37,8 +38,8 @@ pub trait Runner {
     /// interrupted, or its time is over.
     fn run(&mut self, plan: &Plan) -> Option<Record>;
 
-    /// Runs the plan of the smallest scenario once more with its trace, to tell its story. `None`
-    /// leaves the story out.
+    /// Runs a plan with a trace, to list its operations or explain its failure. With `None`, individual
+    /// operations are not removed and the explanation is empty.
     fn trace(&mut self, plan: &Plan) -> Option<Record>;
 
     /// Something smaller was found: its text, its size, and what was spent so far.
@@ -182,7 +183,7 @@ pub fn shrink(
     bench.tell();
     search(&mut bench);
     let traced = bench.trace();
-    let story = traced.as_ref().map(|record| story::tell(record, bench.violation()));
+    let story = traced.as_ref().map(|record| explanation::sentences(record, bench.violation()));
     let story = story.unwrap_or_default();
     let from = file::Origin { scenario: name, seed };
     Ok(Shrunk {
@@ -216,6 +217,13 @@ const MOST_ROUNDS: u32 = 32;
 /// workload and the length of the run stay what they are.
 fn search(bench: &mut Bench<'_>) {
     let is_measured = bench.goal.kind == ViolationKind::Expectation;
+    let budget = bench.budget;
+    if !is_measured && bench.size().operations > 1 {
+        // Operations are removed last, since faults are easier to remove under a dense workload.
+        // A third of the budget is reserved for that.
+        let [runs, events] = [budget.runs, budget.events].map(|all| all - all / 3);
+        bench.budget = Budget { runs, events };
+    }
     world::only_what_failed(bench);
     if !is_measured {
         world::cut(bench);
@@ -223,6 +231,18 @@ fn search(bench: &mut Bench<'_>) {
     faults::families(bench);
     faults::fewer(bench);
     faults::unroll(bench);
+    repeat_passes(bench, is_measured);
+    if !is_measured {
+        bench.budget = budget;
+        let mut is_unfinished = bench.ended.take_if(|ended| *ended == Ended::Budget).is_some();
+        while operations::fewer(bench) || is_unfinished {
+            repeat_passes(bench, is_measured);
+            is_unfinished = false;
+        }
+    }
+}
+
+fn repeat_passes(bench: &mut Bench<'_>, is_measured: bool) {
     // Two passes may undo each other's work; then nothing new is left.
     let mut seen = Vec::new();
     for _ in 0..MOST_ROUNDS {

@@ -27,7 +27,9 @@ pub(super) fn less(bench: &mut Bench<'_>) {
         bench.attempt(&draft);
     }
     fewer_kinds(bench);
-    stop_sooner(bench);
+    if bench.best.draft.get(&["workload", "recorded"]).is_none() {
+        stop_sooner(bench);
+    }
     for key in
         keys.iter().filter(|key| !["rate", "recorded", "think", "stop"].contains(&key.as_str()))
     {

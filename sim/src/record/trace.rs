@@ -13,6 +13,8 @@ use std::fmt::Write as _;
 
 use serde::{Deserialize, Serialize};
 
+pub(super) use self::laws::is_about_connection;
+
 /// What happened, step by step, in order.
 ///
 /// Every row has a number, counted from 0 over the whole run, and at most one cause: the number of

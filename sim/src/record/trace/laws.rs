@@ -62,7 +62,7 @@ fn needs_cause(kind: RowKind) -> bool {
     !matches!(kind, RowKind::Boot | RowKind::Call | RowKind::Fault | RowKind::Violation)
 }
 
-fn is_about_connection(row: &Row<'_>) -> bool {
+pub(crate) fn is_about_connection(row: &Row<'_>) -> bool {
     row.kind == RowKind::Note && row.raw.starts_with("connection #")
 }
 

@@ -1,0 +1,43 @@
+//! Describes the rows of a causal chain in words.
+
+use super::{Record, Row, RowKind, is_about_connection};
+
+impl Record {
+    /// The name of a row's node and what the node does, such as `n1` and `receives Vote#1 from n2`.
+    /// The name is empty for a row without a node.
+    pub fn describe(&self, row: &Row<'_>) -> (&str, String) {
+        let (text, address, peer) = (row.text(), row.address(), self.node_name(row.peer));
+        let message = address.split_once(' ').map_or("a message", |(_, message)| message);
+        let action = match (row.kind, &*text) {
+            (RowKind::Send, _) => {
+                let kind = message.split('#').next().unwrap_or_default();
+                let fields = text.strip_prefix(kind).and_then(|rest| rest.strip_prefix(' '));
+                format!("sends {message} to {peer}: {}", fields.unwrap_or(&text))
+            }
+            (RowKind::Deliver, _) => format!("receives {message} from {peer}"),
+            (RowKind::Drop, _) => format!("cannot reach {peer} with {message}: {text}"),
+            (RowKind::Duplicate, _) => format!("has {message} to {peer} duplicated"),
+            (RowKind::Refused, _) => format!("has {message} refused by {peer}"),
+            (RowKind::SelfMessage, _) => format!("receives from itself: {text}"),
+            (RowKind::Note, _) if is_about_connection(row) => text.into_owned(),
+            // The events that consensus protocols share call every epoch a term.
+            (RowKind::Note, _) if self.head.metrics.keys().any(|name| name.contains("ballot")) => {
+                format!("emits {}", text.replace(" term=", " ballot="))
+            }
+            (RowKind::Note, _) => format!("emits {text}"),
+            (RowKind::View, _) => format!("changes {text}"),
+            (RowKind::Sync, _) => format!("syncs: {text}"),
+            (RowKind::Call, _) => format!("starts {text}"),
+            (RowKind::Reply, _) => {
+                let outcome = text.replacen(" ends, and nobody knows how", ": outcome unknown", 1);
+                format!("ends {}", outcome.replacen(" ends:", ":", 1))
+            }
+            (RowKind::Timer, _) => format!("fires {}", text.trim_end_matches(" rings")),
+            (RowKind::Boot, _) => text.replacen("boots again", "restarts", 1),
+            (RowKind::Fault, "stands still") => "is paused".to_owned(),
+            (RowKind::Fault, "goes on") => "resumes".to_owned(),
+            (RowKind::Fault | RowKind::Violation, _) => text.into_owned(),
+        };
+        (self.node_name(row.node), action)
+    }
+}
