@@ -75,7 +75,8 @@ fn a_sweep_shows_the_first_failure_and_lines_for_the_others() {
     let place = Place::new();
     let args = ["sweep", "ping.toml", "--seeds", "4..8", "--bug", "stale-answer"];
     let said = place.run(&[&args[..], &["--failures", "2"]].concat()).exits(1);
-    assert_eq!(said.out.matches("causal chain:\n").count(), 1, "{}", said.out);
+    let (first, others) = said.out.split_once("\nseed 5:").unwrap();
+    assert!(first.contains("causal chain:\n") && !others.contains("causal chain"), "{}", said.out);
     assert!(said.out.contains("\nseed 4: FAIL\n\nviolated: answers_match\n"), "{}", said.out);
     assert!(said.out.contains("\nseed 5: FAIL\n  answers_match at 0."), "{}", said.out);
     let found = said.same_everywhere();

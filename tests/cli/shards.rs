@@ -61,7 +61,7 @@ fn merging_needs_no_scenario_files() {
     let place = Place::new();
     let base = place.read("ping.toml").replace("rate = \"100/s\"", "recorded = \"times.csv\"");
     place.write("in/base.toml", format!("\u{feff}{}", base.replace('\n', "\r\n")));
-    place.write("in/times.csv", "time\n0ms\n10ms\n30ms\n");
+    place.write("in/times.csv", "at\n0ms\n10ms\n30ms\n");
     place.write("in/top.toml", "extends = \"base.toml\"\n");
     let shard = run(&place, "sweep in/top.toml --seeds 0..2 --shard 1/1 --json").exits(0);
     std::fs::remove_dir_all(place.path("in")).unwrap();

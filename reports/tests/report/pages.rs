@@ -1,7 +1,7 @@
 //! What a page promises: the same bytes, well-formed, self-contained, small, and true.
 
 use rehearsal_reports::{plot, report};
-use rehearsal_sim::record::{FaultBand, Measured, Record, RowKind, ViolationKind};
+use rehearsal_sim::record::{FaultBand, Measured, Record, ViolationKind};
 
 use crate::edges;
 use crate::markup::{Tag, read, split_scripts};
