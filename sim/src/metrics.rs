@@ -40,6 +40,8 @@ impl Histogram {
     pub fn of_sorted(spans: &[u64]) -> Histogram {
         let mut histogram = Histogram::default();
         let mut rest = spans;
+        // Size the histogram once.
+        spans.last().into_iter().for_each(|longest| histogram.record_many(*longest, 0));
         while let Some(first) = rest.first().map(|first| (*first).min(LONGEST)) {
             let counts = histogram.counts.get_or_insert_with(empty);
             let last = counts.highest_equivalent(first);
@@ -74,8 +76,15 @@ impl Histogram {
 
     /// What was recorded: each value that is told from others, the smallest first, and how often.
     pub fn recorded(&self) -> impl Iterator<Item = (u64, u64)> {
-        let steps = self.counts.iter().flat_map(|counts| counts.iter_recorded());
-        steps.map(|step| (step.value_iterated_to(), step.count_at_value()))
+        let mut recorded = Vec::new();
+        if let Some(counts) = &self.counts {
+            recorded.extend(
+                counts
+                    .iter_recorded()
+                    .map(|step| (step.value_iterated_to(), step.count_at_value())),
+            );
+        }
+        recorded.into_iter()
     }
 
     /// Count, mean and percentiles; percentiles and the largest carry three significant digits.

@@ -104,14 +104,12 @@ impl<M: Machine> Replica<M> {
         serial: u64,
         operation: &OperationOf<M>,
     ) -> Option<ReplyOf<M>> {
-        if self.recall(session, serial) == Known::New {
-            let answer = Answer { serial, reply: self.machine.apply(operation) };
-            self.answers.insert(session, answer);
+        let mut execute = || Answer { serial, reply: self.machine.apply(operation) };
+        let answer = self.answers.entry(session).or_insert_with(&mut execute);
+        if answer.serial < serial {
+            *answer = execute();
         }
-        match self.recall(session, serial) {
-            Known::Done(reply) => Some(reply),
-            Known::New | Known::Over => None,
-        }
+        (answer.serial == serial).then(|| answer.reply.clone())
     }
 
     /// Whether a session's operation was applied.

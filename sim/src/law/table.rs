@@ -84,10 +84,16 @@ fn exponential_pair(mean: f64, tail: f64) -> Pair {
     Pair { below: -mean * libm::log1p(-tail), above: -mean * libm::log(tail) }
 }
 
+/// The standard normal deviate of each node, from the end of the table to the median.
+#[allow(clippy::disallowed_types, reason = "a constant")]
+static DEVIATES: std::sync::LazyLock<Vec<f64>> = std::sync::LazyLock::new(|| {
+    (0..=SIDE).map(|node| deviate::exceeded_with(tail(node))).collect()
+});
+
 /// The log-normal law whose half lies below `median` and whose 99 % lie below `p99`, in nanoseconds.
 pub(super) fn lognormal(median: f64, p99: f64) -> Table {
     let spread = lognormal_spread(median, p99);
-    Table::build(|tail| lognormal_pair(median, spread, tail))
+    Table::from_nodes(|node| lognormal_pair(median, spread, DEVIATES[node]))
 }
 
 /// The standard deviation of the logarithm.
@@ -95,18 +101,18 @@ fn lognormal_spread(median: f64, p99: f64) -> f64 {
     libm::log(p99 / median) / deviate::exceeded_with(0.01)
 }
 
-fn lognormal_pair(median: f64, spread: f64, tail: f64) -> Pair {
-    let factor = libm::exp(spread * deviate::exceeded_with(tail));
+fn lognormal_pair(median: f64, spread: f64, deviate: f64) -> Pair {
+    let factor = libm::exp(spread * deviate);
     Pair { below: median / factor, above: median * factor }
 }
 
 /// The normal law of this mean and standard deviation in nanoseconds, cut at zero.
 pub(super) fn normal(mean: f64, sd: f64) -> Table {
-    Table::build(|tail| normal_pair(mean, sd, tail))
+    Table::from_nodes(|node| normal_pair(mean, sd, DEVIATES[node]))
 }
 
-fn normal_pair(mean: f64, sd: f64, tail: f64) -> Pair {
-    let from_mean = sd * deviate::exceeded_with(tail);
+fn normal_pair(mean: f64, sd: f64, deviate: f64) -> Pair {
+    let from_mean = sd * deviate;
     Pair { below: (mean - from_mean).max(0.0), above: mean + from_mean }
 }
 
@@ -127,12 +133,12 @@ pub(super) fn longest_exponential(mean: f64) -> f64 {
 
 /// The longest span a log-normal law gives, in nanoseconds.
 pub(super) fn longest_lognormal(median: f64, p99: f64) -> f64 {
-    lognormal_pair(median, lognormal_spread(median, p99), LAST_TAIL).above
+    lognormal_pair(median, lognormal_spread(median, p99), deviate::exceeded_with(LAST_TAIL)).above
 }
 
 /// The longest span a normal law gives, in nanoseconds.
 pub(super) fn longest_normal(mean: f64, sd: f64) -> f64 {
-    normal_pair(mean, sd, LAST_TAIL).above
+    normal_pair(mean, sd, deviate::exceeded_with(LAST_TAIL)).above
 }
 
 /// The longest span a Weibull law gives, in nanoseconds.
@@ -151,11 +157,15 @@ fn tail(from_end: usize) -> f64 {
 
 impl Table {
     pub(super) fn build(quantiles: impl Fn(f64) -> Pair) -> Table {
-        let fraction_bits = fraction_bits(quantiles(LAST_TAIL).above);
+        Table::from_nodes(|from_end| quantiles(tail(from_end)))
+    }
+
+    fn from_nodes(quantiles: impl Fn(usize) -> Pair) -> Table {
+        let fraction_bits = fraction_bits(quantiles(0).above);
         let unit = (1_u64 << fraction_bits) as f64;
         let mut nodes = vec![0; 2 * SIDE + 1];
         for from_end in 0..=SIDE {
-            let Pair { below, above } = quantiles(tail(from_end));
+            let Pair { below, above } = quantiles(from_end);
             nodes[from_end] = to_units(below * unit);
             nodes[2 * SIDE - from_end] = to_units(above * unit);
         }

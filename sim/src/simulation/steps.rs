@@ -509,7 +509,7 @@ impl<P: Protocol> Simulation<'_, P> {
     pub(super) fn note(&mut self, id: NodeId, event: &P::Event) {
         let world = &mut self.world;
         world.digest(Tag::Note, u64::from(id.0), event.kind() as u64, 0);
-        world.trace(RowKind::Note, Some(id), || format!("{event:?}"));
+        world.trace_value(RowKind::Note, id, event);
         if world.faults.triggers.is_set {
             self.engine().noted(event.kind(), id);
         }

@@ -1,7 +1,6 @@
 //! Numbers by name, for counters and gauges.
 
-/// A few dozen numbers, in the order in which they were first asked for. Names differ in length or in
-/// their first letters, so that going through them costs less than a tree of names.
+/// A few dozen numbers, searched linearly. Frequently used names move to the front.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct Tally(Vec<(&'static str, i64)>);
 
@@ -13,6 +12,10 @@ impl Tally {
             self.0.push((name, first));
             self.0.len() - 1
         });
+        if place >= 4 {
+            self.0.swap(place, place / 2);
+            return &mut self.0[place / 2].1;
+        }
         &mut self.0[place].1
     }
 

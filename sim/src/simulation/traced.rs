@@ -62,7 +62,7 @@ impl<P: Protocol> Simulation<'_, P> {
         if traced.recorder.is_some() {
             return self.record_step(id, occasion);
         }
-        for recorded in &self.buffer {
+        for recorded in self.buffer.iter().filter(|_| self.world.tracer.is_some()) {
             match recorded {
                 Recorded { effect: Effect::Arm { timer, .. }, held: false } => {
                     traced.armed[id.index()].insert(*timer, row);
@@ -120,7 +120,7 @@ impl<P: Protocol> Simulation<'_, P> {
         let traced = self.traced.as_mut().expect("it is traced");
         let cause = traced.armed[id.index()].remove(&timer).flatten();
         self.world.causes(|causes| causes.tell(cause));
-        self.world.trace(RowKind::Timer, Some(id), || format!("timer {timer:?} rings"));
+        self.world.trace_value(RowKind::Timer, id, &format_args!("timer {timer:?} rings"));
     }
 
     /// A node that stands still gets an input, which it will take when it goes on.

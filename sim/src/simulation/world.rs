@@ -256,6 +256,23 @@ impl World {
         }
     }
 
+    /// Like [`World::trace`], but a checksum needs no string of its own.
+    #[inline(always)]
+    pub(crate) fn trace_value(&mut self, kind: RowKind, node: NodeId, value: &dyn Debug) {
+        if self.is_observed {
+            self.keep_value(kind, node, value);
+        }
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn keep_value(&mut self, kind: RowKind, node: NodeId, value: &dyn Debug) {
+        match &mut self.checksum {
+            Some(checksum) => checksum.add_debug(value),
+            None => self.keep(kind, Some(node), &format!("{value:?}")),
+        }
+    }
+
     /// Adds the row of a sent message. A checksum needs no later row of it: the digest covers those.
     #[inline(always)]
     pub(crate) fn trace_send(&mut self, at: Address, body: &dyn Debug) {
