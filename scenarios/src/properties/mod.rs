@@ -55,7 +55,7 @@ impl Expander<'_> {
         for schema in alternatives(root, schema) {
             match &mut tree.data {
                 Data::Table(table) if schema[KEYWORD].is_string() => {
-                    self.settings(table, schema, path)
+                    self.settings(table, schema, path);
                 }
                 Data::Table(table) => {
                     for (key, value) in table {

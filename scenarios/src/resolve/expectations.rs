@@ -43,7 +43,13 @@ pub(super) fn expectations(
         match (applies.zip(one), &mut all) {
             (Some((true, expectation)), Some(all)) => all.push(expectation),
             (Some((false, _)), _) => {
-                desk.say(diagnose::unmatched_where(desk.site(&at.key("where"))));
+                let mut settings =
+                    desk.tree.at(&at.key("where")).and_then(Tree::table).into_iter().flatten();
+                let is_nested =
+                    settings.any(|(name, value)| !name.contains('.') && value.table().is_some());
+                let help = "quote a dotted setting, as in `\"network.loss\" = 0`, or the whole table must match";
+                let note = diagnose::unmatched_where(desk.site(&at.key("where")));
+                desk.say(note.help_if(is_nested.then(|| help.to_owned())));
             }
             _ => all = None,
         }
