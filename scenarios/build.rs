@@ -31,6 +31,7 @@ const TOPICS: &[&str] = &[
     "streams",
     "transfer",
     "work-queue",
+    "kafka",
 ];
 /// The folder of the checks, which has topics of its own.
 const CHECKS: &str = "validation";

@@ -24,6 +24,7 @@ static ENTRIES: [Entry; 24] = [
     basics::CLOCK_SYNC,
     basics::TRANSFER,
     messaging::WORK_QUEUE,
+    messaging::KAFKA,
     storage::SHARED_SET,
     coordination::LOCK,
     coordination::BANK,

@@ -12,7 +12,7 @@ pub use rehearsal_protocols_basics::{canary, clock_sync, lessons, ping, transfer
 pub use rehearsal_protocols_common::events;
 pub use rehearsal_protocols_consensus::{invariants, multi_paxos, naive_broadcast, paxos, raft};
 pub use rehearsal_protocols_coordination::{bank, controller, lock};
-pub use rehearsal_protocols_messaging::work_queue;
+pub use rehearsal_protocols_messaging::{kafka, work_queue};
 pub use rehearsal_protocols_storage::{counter, primary_backup, shared_set};
 pub use rehearsal_protocols_streaming::{chandy_lamport, dataflow};
 

@@ -4,3 +4,6 @@ use rehearsal_sim::catalog::Entry;
 
 /// The `work-queue` protocol.
 pub static WORK_QUEUE: Entry = Entry::of::<crate::work_queue::WorkQueue>();
+
+/// The `kafka` protocol.
+pub static KAFKA: Entry = Entry::of::<crate::kafka::Kafka>();

@@ -1,5 +1,6 @@
-//! Messaging systems for rehearsal: work queues.
+//! Messaging systems for rehearsal: Kafka and work queues.
 
+pub mod kafka;
 pub mod work_queue;
 
 // An entry instantiates the engine, which unit tests do not need.

@@ -1,0 +1,257 @@
+//! Requests and responses, named after Kafka's APIs.
+
+use std::fmt;
+use std::sync::Arc;
+
+use rehearsal_sim::kinds;
+use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::time::Span;
+
+use super::config::{Acks, IsolationLevel};
+use super::metadata::Metadata;
+use super::record::Batch;
+use super::{GroupMember, Offsets, ProducerId, Subscription, TopicPartition};
+
+pub(super) type PerPartition<T> = Vec<(TopicPartition, T)>;
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Request {
+    // To the active controller, which responds with the metadata.
+    BrokerHeartbeat {
+        epoch: u64,
+        may_have_lost_writes: bool,
+    },
+    FetchMetadata {
+        known_version: u64,
+    },
+    AlterPartition(PerPartition<IsrProposal>),
+    // To any broker.
+    Metadata,
+    // To partition leaders.
+    Produce {
+        acks: Acks,
+        timeout: Span,
+        transactional_id: Option<u64>,
+        batches: PerPartition<Batch>,
+    },
+    WriteTxnMarkers {
+        id: u64,
+        markers: PerPartition<Batch>,
+    },
+    Fetch(Fetch),
+    // To a group coordinator.
+    JoinGroup(GroupMember, Join),
+    SyncGroup(GroupMember, Vec<(u64, Vec<TopicPartition>)>),
+    Heartbeat(GroupMember),
+    LeaveGroup(GroupMember),
+    OffsetFetch(GroupMember, Vec<TopicPartition>),
+    OffsetCommit(GroupMember, Offsets),
+    TxnOffsetCommit {
+        member: GroupMember,
+        offsets: Offsets,
+        id: u64,
+        producer: ProducerId,
+    },
+    // To a transaction coordinator. `id` is the transactional ID.
+    InitProducerId {
+        id: u64,
+        timeout: Span,
+        current: Option<ProducerId>,
+    },
+    AddPartitionsToTxn {
+        id: u64,
+        producer: ProducerId,
+        partitions: Vec<TopicPartition>,
+    },
+    VerifyTxn {
+        id: u64,
+        producer: ProducerId,
+        partitions: Vec<TopicPartition>,
+    },
+    EndTxn {
+        id: u64,
+        producer: ProducerId,
+        commit: bool,
+    },
+}
+
+kinds!(Request {
+    BrokerHeartbeat,
+    FetchMetadata,
+    AlterPartition,
+    Metadata,
+    Produce,
+    WriteTxnMarkers,
+    Fetch,
+    JoinGroup,
+    SyncGroup,
+    Heartbeat,
+    LeaveGroup,
+    OffsetFetch,
+    OffsetCommit,
+    TxnOffsetCommit,
+    InitProducerId,
+    AddPartitionsToTxn,
+    VerifyTxn,
+    EndTxn,
+});
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Response {
+    Done,
+    Failed(Error),
+    Cluster(Arc<Metadata>),
+    /// The first offset of each batch, in the order of the request.
+    Produced(Vec<Result<u64, Error>>),
+    /// One result per partition, in the order of the request.
+    Fetched(Vec<Result<Fetched, Error>>),
+    /// Only the group's leader receives `members`.
+    Joined {
+        generation: u64,
+        members: Vec<(u64, Subscription)>,
+    },
+    Assignment(Vec<TopicPartition>),
+    CommittedOffsets(Offsets),
+    ProducerEpoch(ProducerId),
+}
+
+kinds!(Response {
+    Done,
+    Failed,
+    Cluster,
+    Produced,
+    Fetched,
+    Joined,
+    Assignment,
+    CommittedOffsets,
+    ProducerEpoch,
+});
+
+impl Response {
+    /// The result for the request's batch at `index`.
+    pub(super) fn produced(&self, index: usize) -> Result<u64, Error> {
+        match self {
+            Response::Produced(results) => results[index],
+            Response::Failed(error) => Err(*error),
+            _ => unreachable!("not a response to a write"),
+        }
+    }
+
+    /// The data for the request's partition at `index`, unless the fetch failed.
+    pub(super) fn fetched(&self, index: usize) -> Option<&Fetched> {
+        let Response::Fetched(results) = self else { return None };
+        results[index].as_ref().ok()
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Error {
+    Disconnected,
+    RequestTimedOut,
+    BrokerNotAvailable,
+    NotController,
+    NotLeader,
+    FencedLeaderEpoch,
+    OffsetNotAvailable,
+    NotEnoughReplicas,
+    NotEnoughReplicasAfterAppend,
+    OutOfOrderSequence,
+    NotCoordinator,
+    UnknownMemberId,
+    IllegalGeneration,
+    RebalanceInProgress,
+    UnstableOffsetCommit,
+    ProducerFenced,
+    CoordinatorFenced,
+    ConcurrentTransactions,
+    InvalidTxnState,
+}
+
+/// A leader's request to change its ISR.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct IsrProposal {
+    pub(super) partition_epoch: u64,
+    pub(super) isr: Vec<NodeId>,
+    /// The new member, if any, and the broker epoch in which it caught up.
+    pub(super) joining: Option<(NodeId, u64)>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Join {
+    pub(super) subscription: Subscription,
+    pub(super) session_timeout: Span,
+    pub(super) rebalance_timeout: Span,
+    pub(super) is_static: bool,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub(super) struct Fetch {
+    pub(super) reader: Reader,
+    pub(super) max_wait: Span,
+    pub(super) min_bytes: u64,
+    pub(super) max_bytes: u64,
+    pub(super) positions: Vec<Position>,
+}
+
+impl fmt::Debug for Fetch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_map().entries(self.positions.iter().map(|at| (at.partition, at.offset))).finish()
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Reader {
+    Follower { broker_epoch: u64 },
+    Consumer(IsolationLevel),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Position {
+    pub(super) partition: TopicPartition,
+    pub(super) leader_epoch: u64,
+    /// `None` asks only for the log's bounds, like `ListOffsets`.
+    pub(super) offset: Option<u64>,
+    /// The epoch of the batch before `offset`, from which the leader detects divergence.
+    pub(super) last_epoch: Option<u64>,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub(super) struct Fetched {
+    pub(super) log_start: u64,
+    pub(super) last_stable: u64,
+    pub(super) high_watermark: u64,
+    pub(super) data: Data,
+}
+
+impl Fetched {
+    pub(super) fn bytes(&self) -> u64 {
+        let Data::Batches(batches) = &self.data else { return 0 };
+        batches.iter().map(|batch| batch.bytes).sum()
+    }
+}
+
+impl fmt::Debug for Fetched {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "hw={}", self.high_watermark)?;
+        match &self.data {
+            Data::Batches(batches) => match (batches.first(), batches.last()) {
+                (Some(first), Some(last)) => {
+                    write!(f, " {}..{}", first.extent.start, last.extent.end)
+                }
+                _ => Ok(()),
+            },
+            other => write!(f, " {other:?}"),
+        }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Data {
+    Batches(Vec<Arc<Batch>>),
+    /// The reader has records that the leader lacks. The leader's `epoch` ends at `end`.
+    Diverging {
+        epoch: u64,
+        end: u64,
+    },
+    OutOfRange,
+}

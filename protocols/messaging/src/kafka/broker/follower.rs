@@ -1,0 +1,120 @@
+//! Followers pull from their leaders, and truncate where the leader reports divergence.
+
+use rehearsal_sim::mutant;
+
+use super::Broker;
+use super::fetch::is_same_epoch;
+use super::journal::Journal;
+use super::log::{Change, Log};
+use super::replica::Replica;
+use crate::kafka::api::{Data, Fetch, Fetched, Position, Reader, Request, Response};
+use crate::kafka::event::{Observed, observe};
+use crate::kafka::network::{Lane, MIN_WAIT};
+use crate::kafka::{Bug, Fx, Role};
+
+impl Broker {
+    /// Keeps one fetch in flight to each leader.
+    pub(super) fn fetch_from_leaders(&mut self, fx: &mut Fx<'_>) {
+        let config = &fx.config().broker;
+        for leader in fx.all(Role::Broker) {
+            let has_response = self.completed.iter().any(|(call, _)| call.to == leader);
+            if leader == fx.me() || has_response || self.network.load(leader) > 0 {
+                continue;
+            }
+            let mut positions = Vec::new();
+            for replica in self.replicas.values().filter(|r| r.state.leader == Some(leader)) {
+                if self.network.alarm.is_due(replica.fetch_after, fx) {
+                    let is_trusted = replica.has_truncated && trusts_first_answer(fx);
+                    positions.push(Position {
+                        partition: replica.id,
+                        leader_epoch: replica.state.leader_epoch,
+                        offset: Some(replica.log.end()),
+                        last_epoch: replica.log.last_epoch().filter(|_| !is_trusted),
+                    });
+                }
+            }
+            if !positions.is_empty() {
+                let request = Request::Fetch(Fetch {
+                    reader: Reader::Follower { broker_epoch: fx.incarnation() },
+                    max_wait: config.replica_fetch_wait_max_ms.span(),
+                    min_bytes: 1,
+                    max_bytes: config.replica_fetch_max_bytes,
+                    positions,
+                });
+                self.network.send(
+                    leader,
+                    Lane::Data,
+                    request,
+                    config.replica_socket_timeout_ms.span(),
+                    fx,
+                );
+            }
+        }
+    }
+
+    pub(super) fn on_fetched(&mut self, fetch: &Fetch, response: &Response, fx: &mut Fx<'_>) {
+        let backoff = fx.config().broker.replica_fetch_backoff_ms.span().max(MIN_WAIT);
+        for (index, position) in fetch.positions.iter().enumerate() {
+            if let Some(replica) = self.replicas.get_mut(&position.partition)
+                && is_same_epoch(position, replica, fx)
+            {
+                match response.fetched(index) {
+                    Some(fetched) => replica.replicate(fetched, &mut self.journal, fx),
+                    None => replica.fetch_after = fx.now() + backoff,
+                }
+            }
+        }
+    }
+}
+
+impl Replica {
+    fn replicate(&mut self, fetched: &Fetched, journal: &mut Journal, fx: &mut Fx<'_>) {
+        match fetched.data {
+            Data::Diverging { epoch, end } => {
+                mutant!(
+                    fx,
+                    Bug::CommitsBeforeTruncating,
+                    (),
+                    self.commit(fetched.high_watermark, fx)
+                );
+                self.truncate(common_end(&self.log, epoch, end, fx), journal, fx);
+                return;
+            }
+            // Start again at the leader's first offset. The producer state is stale as well.
+            Data::OutOfRange => journal.write(self.id, &mut self.log, Change::Truncate(0)),
+            Data::Batches(ref batches) => {
+                for batch in batches {
+                    journal.write(self.id, &mut self.log, Change::Append(batch.clone()));
+                }
+            }
+        }
+        if fetched.log_start > self.log.start {
+            journal.write(self.id, &mut self.log, Change::DeleteBefore(fetched.log_start));
+        }
+        self.commit(fetched.high_watermark, fx);
+    }
+
+    pub(super) fn truncate(&mut self, to: u64, journal: &mut Journal, fx: &mut Fx<'_>) {
+        let high_watermark = self.log.high_watermark;
+        observe(Observed::Truncated { replica: self.info(), to, high_watermark }, fx);
+        fx.count("truncations", 1);
+        journal.write(self.id, &mut self.log, Change::Truncate(to));
+        self.has_truncated = true;
+    }
+}
+
+/// The logs can agree only up to the earlier of their two ends of `epoch`. If the follower never had
+/// that epoch, its next fetch repeats the comparison with an earlier one (KIP-279).
+fn common_end(log: &Log, epoch: u64, leader_end: u64, fx: &Fx<'_>) -> u64 {
+    let own_end = mutant!(
+        fx,
+        Bug::TruncatesBelowHighWatermark,
+        log.end_of_epoch(epoch).1,
+        epoch.checked_sub(1).map_or(log.start, |earlier| log.end_of_epoch(earlier).1)
+    );
+    if trusts_first_answer(fx) { leader_end } else { leader_end.min(own_end) }
+}
+
+fn trusts_first_answer(fx: &Fx<'_>) -> bool {
+    mutant!(fx, Bug::TruncatesOnce, false, true)
+}

@@ -1,0 +1,141 @@
+//! The group coordinator: the leader of a group's `__consumer_offsets` partition. Membership and
+//! offsets are records in that partition, so they fail over with it.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::Broker;
+use super::group::Group;
+use super::log::Log;
+use crate::kafka::api::{Error, Request, Response};
+use crate::kafka::config::Acks;
+use crate::kafka::network::Header;
+use crate::kafka::record::{Batch, Body, OFFSETS};
+use crate::kafka::{Fx, GroupMember, Offsets, TopicPartition};
+
+impl Broker {
+    /// Drops a partition's groups at a leader change, and reads them from the log if elected.
+    pub(super) fn reload_groups(&mut self, partition: TopicPartition, fx: &mut Fx<'_>) {
+        self.groups.retain(|id, group| {
+            let stays = self.metadata.coordinating(OFFSETS, *id) != partition;
+            if !stays {
+                group.resign(fx.now());
+                group
+                    .outbox
+                    .drain(..)
+                    .for_each(|(to, response)| self.sockets.respond(to, response, fx));
+            }
+            stays
+        });
+        let mut loaded = BTreeMap::new();
+        for batch in self.led(partition).iter().flat_map(|replica| &replica.log.batches) {
+            if let Body::Group(id, snapshot) = &batch.body {
+                loaded.insert(*id, Group::restore(snapshot, fx.now()));
+            }
+        }
+        self.groups.extend(loaded);
+    }
+
+    pub(super) fn on_group_request(
+        &mut self,
+        header: Header,
+        sender: GroupMember,
+        request: &Request,
+        fx: &mut Fx<'_>,
+    ) {
+        if let Err(error) = self.serve_group(header, sender, request, fx) {
+            self.sockets.respond(header, Response::Failed(error), fx);
+        }
+    }
+
+    fn serve_group(
+        &mut self,
+        header: Header,
+        sender: GroupMember,
+        request: &Request,
+        fx: &mut Fx<'_>,
+    ) -> Result<(), Error> {
+        let partition = self.metadata.coordinating(OFFSETS, sender.group);
+        self.led(partition).ok_or(Error::NotCoordinator)?;
+        let group = self.groups.entry(sender.group).or_default();
+        match request {
+            Request::JoinGroup(_, join) => group.join(header, sender, join, fx)?,
+            Request::SyncGroup(_, assignments) => group.sync(header, sender, assignments, fx)?,
+            Request::Heartbeat(_) => {
+                group.heartbeat(sender, fx.now())?;
+                group.outbox.push((header, Response::Done));
+            }
+            Request::LeaveGroup(_) => {
+                group.leave(sender.id, fx.now());
+                group.outbox.push((header, Response::Done));
+            }
+            Request::OffsetFetch(_, wanted) => {
+                let offsets =
+                    committed_offsets(&self.replicas[&partition].log, sender.group, wanted)?;
+                self.respond_when_committed(
+                    partition,
+                    header,
+                    Response::CommittedOffsets(offsets),
+                    fx,
+                );
+            }
+            Request::OffsetCommit(_, offsets) | Request::TxnOffsetCommit { offsets, .. } => {
+                group.validate(sender, fx.now())?;
+                let mut batch = Batch::new(Body::Offsets(sender.group, offsets.clone()));
+                if let Request::TxnOffsetCommit { producer, .. } = request {
+                    (batch.producer, batch.is_transactional) = (Some(*producer), true);
+                }
+                self.append(partition, batch, Acks::All, fx)?;
+                self.respond_when_committed(partition, header, Response::Done, fx);
+            }
+            _ => unreachable!("not a request for a group coordinator"),
+        }
+        Ok(())
+    }
+
+    /// Checks the groups' deadlines, then writes their state and sends their responses.
+    pub(super) fn advance_groups(&mut self, fx: &mut Fx<'_>) {
+        let mut groups = std::mem::take(&mut self.groups);
+        for (&id, group) in &mut groups {
+            group.advance(&mut self.network.alarm, fx);
+            if let Some(snapshot) = group.unsaved.take() {
+                let batch = Batch::new(Body::Group(id, Arc::new(snapshot)));
+                let partition = self.metadata.coordinating(OFFSETS, id);
+                self.append(partition, batch, Acks::Leader, fx)
+                    .expect("a coordinator leads its partition");
+            }
+            for (header, response) in group.outbox.drain(..) {
+                if let Response::Assignment(_) = response {
+                    self.respond_when_committed(
+                        self.metadata.coordinating(OFFSETS, id),
+                        header,
+                        response,
+                        fx,
+                    );
+                } else {
+                    self.sockets.respond(header, response, fx);
+                }
+            }
+        }
+        self.groups = groups;
+    }
+}
+
+/// Finds a group's latest offsets. Fails while one belongs to an open transaction (KIP-447).
+fn committed_offsets(log: &Log, group: u64, wanted: &[TopicPartition]) -> Result<Offsets, Error> {
+    let mut found = Offsets::new();
+    for batch in &log.batches {
+        if let Body::Offsets(id, offsets) = &batch.body
+            && *id == group
+            && !log.producers.is_aborted(batch)
+        {
+            for (partition, offset) in offsets.iter().filter(|(id, _)| wanted.contains(id)) {
+                if log.producers.is_undecided(batch) {
+                    return Err(Error::UnstableOffsetCommit);
+                }
+                found.insert(*partition, *offset);
+            }
+        }
+    }
+    Ok(found)
+}

@@ -1,0 +1,122 @@
+//! The broker's link to the controller: heartbeats, ISR proposals and metadata updates.
+
+use std::sync::Arc;
+
+use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::time::{LocalTime, Span};
+
+use super::Broker;
+use super::replica::Replica;
+use crate::kafka::api::{Request, Response};
+use crate::kafka::metadata::Metadata;
+use crate::kafka::network::{Call, Lane};
+use crate::kafka::record::{OFFSETS, TRANSACTIONS};
+use crate::kafka::{Fx, Role};
+
+/// The pause before trying the next controller.
+const BACKOFF: Span = Span::millis(50);
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Lifecycle {
+    controller: NodeId,
+    retry_at: LocalTime,
+    next_heartbeat: LocalTime,
+    pub(super) latest: Arc<Metadata>,
+}
+
+impl Lifecycle {
+    pub(super) fn new(fx: &mut Fx<'_>) -> Lifecycle {
+        // Brokers that are already running when the run starts are not in phase.
+        let interval = fx.config().broker.broker_heartbeat_interval_ms.span();
+        let phase = if fx.incarnation() == 0 { fx.pick(interval.0) } else { 0 };
+        Lifecycle {
+            controller: fx.all(Role::Controller).next().expect("validated"),
+            retry_at: fx.now(),
+            next_heartbeat: fx.now() + Span(phase),
+            latest: Arc::new(Metadata::initial(fx)),
+        }
+    }
+}
+
+impl Broker {
+    pub(super) fn contact_controller(&mut self, fx: &mut Fx<'_>) {
+        let (link, network, config) = (&mut self.lifecycle, &mut self.network, &fx.config().broker);
+        if !network.alarm.is_due(link.retry_at, fx) {
+            return;
+        }
+        let timeout = config.controller_quorum_request_timeout_ms.span();
+        if network.is_idle(Lane::Heartbeat) && network.alarm.is_due(link.next_heartbeat, fx) {
+            link.next_heartbeat = fx.now() + config.broker_heartbeat_interval_ms.span();
+            let may_have_lost_writes = self.journal.may_have_lost_writes(fx);
+            let request =
+                Request::BrokerHeartbeat { epoch: fx.incarnation(), may_have_lost_writes };
+            network.send(link.controller, Lane::Heartbeat, request, timeout, fx);
+        }
+        if network.is_idle(Lane::Metadata) {
+            let request = Request::FetchMetadata { known_version: link.latest.version };
+            network.send(link.controller, Lane::Metadata, request, timeout, fx);
+        }
+        if network.is_idle(Lane::AlterPartition) && link.latest.version == self.metadata.version {
+            let proposal = |r: &Replica| Some((r.id, r.leader.as_ref()?.proposal.clone()?));
+            let proposals: Vec<_> = self.replicas.values().filter_map(proposal).collect();
+            if !proposals.is_empty() {
+                network.send(
+                    link.controller,
+                    Lane::AlterPartition,
+                    Request::AlterPartition(proposals),
+                    timeout,
+                    fx,
+                );
+            }
+        }
+    }
+
+    pub(super) fn on_controller_response(&mut self, call: &Call, response: &Response, fx: &Fx<'_>) {
+        let link = &mut self.lifecycle;
+        match response {
+            Response::Cluster(metadata) if metadata.version >= link.latest.version => {
+                link.latest = metadata.clone();
+            }
+            _ => {
+                if let Request::BrokerHeartbeat { .. } = *call.request {
+                    link.next_heartbeat = fx.now();
+                }
+                if call.to == link.controller {
+                    let later = fx.all(Role::Controller).filter(|other| *other > call.to);
+                    link.controller =
+                        later.chain(fx.all(Role::Controller)).next().unwrap_or(call.to);
+                    link.retry_at = fx.now() + BACKOFF;
+                }
+            }
+        }
+    }
+
+    /// Applies the latest metadata, once it includes this process's registration.
+    pub(super) fn apply_metadata(&mut self, fx: &mut Fx<'_>) {
+        let latest = &self.lifecycle.latest;
+        if latest.version == self.metadata.version
+            || latest.brokers[fx.me().index()].epoch != fx.incarnation()
+        {
+            return;
+        }
+        let metadata = latest.clone();
+        self.metadata = metadata.clone();
+        for (&id, state) in &metadata.partitions {
+            if !state.replicas.contains(&fx.me()) {
+                continue;
+            }
+            let policy = metadata.policy(id.topic, fx.config());
+            let replica = self
+                .replicas
+                .entry(id)
+                .or_insert_with(|| Replica::new(id, Default::default(), policy, fx));
+            if replica.update(state, &mut self.journal, fx) {
+                match id.topic {
+                    OFFSETS => self.reload_groups(id, fx),
+                    TRANSACTIONS => self.reload_transactions(id),
+                    _ => {}
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,232 @@
+//! A broker: the event loop that connects replication, storage and the two coordinators.
+
+mod cleaner;
+mod fetch;
+mod follower;
+mod group;
+mod group_coordinator;
+mod journal;
+mod lifecycle;
+mod log;
+mod produce;
+mod producers;
+mod replica;
+mod sockets;
+mod transaction;
+mod transaction_coordinator;
+mod verification;
+mod view;
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+
+use rehearsal_sim::mutant;
+use rehearsal_sim::protocol::{Input, NodeId, Survivor};
+use rehearsal_sim::time::{LocalTime, Span};
+
+pub(super) use group::GroupSnapshot;
+pub(super) use journal::JournalEntry;
+pub(super) use log::Log;
+pub(super) use transaction::Transaction;
+
+use super::api::{Error, Request, Response};
+use super::config::Acks;
+use super::event::ReplicaInfo;
+use super::message::Frame;
+use super::metadata::Metadata;
+use super::network::{Call, Header, Network};
+use super::{Bug, ClientInput, DiskRecord, Fx, Kafka, Message, Role, TopicPartition};
+use replica::Replica;
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Broker {
+    /// Empty until the controller has registered this process.
+    metadata: Arc<Metadata>,
+    lifecycle: lifecycle::Lifecycle,
+    replicas: BTreeMap<TopicPartition, Replica>,
+    journal: journal::Journal,
+    sockets: sockets::Sockets,
+    network: Network,
+    /// Responses from other brokers that have yet to be handled.
+    completed: VecDeque<(Call, Arc<Response>)>,
+    fetches: Vec<fetch::DelayedFetch>,
+    responses: Vec<produce::DelayedResponse>,
+    verifications: Vec<verification::Verification>,
+    groups: BTreeMap<u64, group::Group>,
+    transactions: transaction_coordinator::Transactions,
+    /// When each periodic task last ran.
+    last_runs: [LocalTime; 4],
+}
+
+impl Broker {
+    pub(super) fn boot(disk: &[Survivor<DiskRecord>], fx: &mut Fx<'_>) -> Broker {
+        let (journal, logs) = journal::Journal::recover(disk, fx);
+        let lifecycle = lifecycle::Lifecycle::new(fx);
+        let mut replicas = BTreeMap::new();
+        for (id, log) in logs {
+            replicas.insert(
+                id,
+                Replica::new(id, log, lifecycle.latest.policy(id.topic, fx.config()), fx),
+            );
+        }
+        let mut broker = Broker {
+            metadata: Arc::default(),
+            lifecycle,
+            replicas,
+            journal,
+            sockets: Default::default(),
+            network: Network::default(),
+            completed: VecDeque::new(),
+            fetches: Vec::new(),
+            responses: Vec::new(),
+            verifications: Vec::new(),
+            groups: BTreeMap::new(),
+            transactions: Default::default(),
+            last_runs: [fx.now(); 4],
+        };
+        broker.run(fx);
+        broker
+    }
+
+    pub(super) fn step(&mut self, input: Input<Kafka>, fx: &mut Fx<'_>) {
+        match input {
+            Input::Message { body: Message(Frame::Request(header, request)), .. } => {
+                self.sockets.push(header, request)
+            }
+            Input::Message { body: Message(Frame::Synced), .. } => {
+                self.journal.is_syncing = false;
+                self.publish(fx);
+            }
+            Input::WriteFailed { .. } => mutant!(
+                fx,
+                Bug::AppendsAfterFailedWrite,
+                return fx.exit("the log directory failed"),
+                self.journal.is_syncing = false
+            ),
+            other => {
+                return ClientInput::from_input(other).map_or((), |input| self.receive(&input, fx));
+            }
+        }
+        self.run(fx);
+    }
+
+    pub(super) fn receive(&mut self, input: &ClientInput, fx: &mut Fx<'_>) {
+        for (call, response) in self.network.receive(input, fx).unwrap_or_default() {
+            if fx.role_of(call.to) == Role::Controller {
+                self.on_controller_response(&call, &response, fx);
+            } else {
+                self.completed.push_back((call, response));
+            }
+        }
+        self.run(fx);
+    }
+
+    /// Does all work that is possible now. Writes come before the flush, and everything that reveals
+    /// them comes after it. Heartbeats continue during a sync.
+    fn run(&mut self, fx: &mut Fx<'_>) {
+        while !self.journal.is_syncing {
+            self.apply_metadata(fx);
+            while let Some((call, response)) = self.completed.pop_front() {
+                match &*call.request {
+                    Request::Fetch(fetch) => self.on_fetched(fetch, &response, fx),
+                    Request::WriteTxnMarkers { id, markers } => {
+                        self.on_markers_written(*id, call.header, markers, &response, fx)
+                    }
+                    _ => self.on_verified(call.header, &response, fx),
+                }
+            }
+            while let Some((header, request)) = self.sockets.next() {
+                if self.metadata.version == 0 {
+                    self.sockets.respond(header, Response::Failed(Error::BrokerNotAvailable), fx);
+                } else if !self.start_verification(header, &request, fx) {
+                    self.handle(header, &request, fx);
+                }
+            }
+            self.run_periodic_tasks(fx);
+            self.advance_groups(fx);
+            self.flush(fx);
+            if !self.journal.is_syncing {
+                self.publish(fx);
+            }
+            if !self.sockets.has_next() {
+                break;
+            }
+        }
+        self.contact_controller(fx);
+    }
+
+    /// Reveals the writes so far to other nodes.
+    fn publish(&mut self, fx: &mut Fx<'_>) {
+        for replica in self.replicas.values_mut() {
+            replica.advance_high_watermark(&self.metadata, fx);
+        }
+        self.complete_responses(fx);
+        self.complete_fetches(fx);
+        self.send_markers(fx);
+        self.fetch_from_leaders(fx);
+    }
+
+    fn handle(&mut self, header: Header, request: &Request, fx: &mut Fx<'_>) {
+        match request {
+            Request::Metadata => {
+                self.sockets.respond(header, Response::Cluster(self.metadata.clone()), fx)
+            }
+            Request::Fetch(fetch) => self.on_fetch(header, fetch, fx),
+            Request::Produce { acks, timeout, batches, .. } => {
+                self.on_produce(header, batches, *acks, *timeout, fx)
+            }
+            Request::WriteTxnMarkers { markers, .. } => {
+                let timeout = fx.config().broker.replica_socket_timeout_ms.span();
+                self.on_produce(header, markers, Acks::All, timeout, fx);
+            }
+            Request::JoinGroup(member, _)
+            | Request::SyncGroup(member, _)
+            | Request::Heartbeat(member)
+            | Request::LeaveGroup(member)
+            | Request::OffsetFetch(member, _)
+            | Request::OffsetCommit(member, _)
+            | Request::TxnOffsetCommit { member, .. } => {
+                self.on_group_request(header, *member, request, fx)
+            }
+            Request::InitProducerId { id, .. }
+            | Request::AddPartitionsToTxn { id, .. }
+            | Request::VerifyTxn { id, .. }
+            | Request::EndTxn { id, .. } => self.on_transaction_request(header, *id, request, fx),
+            Request::BrokerHeartbeat { .. }
+            | Request::FetchMetadata { .. }
+            | Request::AlterPartition(_) => {
+                unreachable!("not a request for a broker")
+            }
+        }
+    }
+
+    fn run_periodic_tasks(&mut self, fx: &mut Fx<'_>) {
+        type Task = fn(&mut Broker, &mut Fx<'_>);
+        let config = &fx.config().broker;
+        let expiry = config.transaction_abort_timed_out_transaction_cleanup_interval_ms;
+        let tasks: [(Span, Task); 4] = [
+            (Span(config.replica_lag_time_max_ms.span().0 / 2), |broker, fx| {
+                broker.replicas.values_mut().for_each(|replica| replica.shrink_isr(fx));
+            }),
+            (config.log_retention_check_interval_ms.span(), Broker::enforce_retention),
+            (config.log_cleaner_backoff_ms.span(), Broker::compact),
+            (expiry.span(), Broker::abort_expired_transactions),
+        ];
+        for (index, (period, task)) in tasks.into_iter().enumerate() {
+            if self.network.alarm.every(period, &mut self.last_runs[index], fx) {
+                task(self, fx);
+            }
+        }
+    }
+
+    /// The replica of a partition that this broker leads.
+    fn led(&self, partition: TopicPartition) -> Option<&Replica> {
+        self.replicas.get(&partition).filter(|replica| replica.leader.is_some())
+    }
+
+    /// For the checks: this broker's log, if it agrees with the leader that it is in the ISR.
+    pub(super) fn in_sync_log(&self, me: NodeId, leader: &ReplicaInfo) -> Option<&Log> {
+        let Replica { log, state, .. } = self.replicas.get(&leader.partition)?;
+        (state.partition_epoch == leader.partition_epoch && state.isr.contains(&me)).then_some(log)
+    }
+}

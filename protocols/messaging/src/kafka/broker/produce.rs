@@ -1,0 +1,118 @@
+//! Handles writes, and delays each response until its writes are replicated.
+
+use rehearsal_sim::mutant;
+use rehearsal_sim::time::{LocalTime, Span};
+
+use super::Broker;
+use crate::kafka::api::{Error, PerPartition, Response};
+use crate::kafka::config::Acks;
+use crate::kafka::network::Header;
+use crate::kafka::record::Batch;
+use crate::kafka::{Bug, Fx, TopicPartition};
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct DelayedResponse {
+    header: Header,
+    response: Response,
+    awaited: Vec<Awaited>,
+    deadline: LocalTime,
+}
+
+/// A high watermark that a partition must reach within one leader epoch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+struct Awaited {
+    /// The position of the batch in its request.
+    index: usize,
+    partition: TopicPartition,
+    epoch: u64,
+    offset: u64,
+}
+
+impl Broker {
+    pub(super) fn on_produce(
+        &mut self,
+        header: Header,
+        batches: &PerPartition<Batch>,
+        acks: Acks,
+        timeout: Span,
+        fx: &mut Fx<'_>,
+    ) {
+        let (mut results, mut awaited) = (Vec::new(), Vec::new());
+        for (index, (partition, batch)) in batches.iter().enumerate() {
+            let result = self.append(*partition, batch.clone(), acks, fx);
+            if acks == Acks::All
+                && result.is_ok()
+                && mutant!(fx, Bug::AcksBeforeReplication, true, false)
+            {
+                awaited.push(self.await_log_end(index, *partition));
+            }
+            results.push(result);
+        }
+        if acks == Acks::None {
+            // Closing the connection is the only way to make this producer refresh its metadata.
+            if results.iter().any(Result::is_err) {
+                fx.close(header.socket.node);
+            }
+            self.sockets.unmute(header);
+        } else {
+            let (response, deadline) = (Response::Produced(results), fx.now() + timeout);
+            self.responses.push(DelayedResponse { header, response, awaited, deadline });
+        }
+    }
+
+    pub(super) fn append(
+        &mut self,
+        partition: TopicPartition,
+        batch: Batch,
+        acks: Acks,
+        fx: &mut Fx<'_>,
+    ) -> Result<u64, Error> {
+        let replica = self.replicas.get_mut(&partition).filter(|replica| replica.leader.is_some());
+        replica.ok_or(Error::NotLeader)?.append(batch, acks, &mut self.journal, fx)
+    }
+
+    /// Sends a coordinator's response once everything now in its partition is committed.
+    pub(super) fn respond_when_committed(
+        &mut self,
+        partition: TopicPartition,
+        header: Header,
+        response: Response,
+        fx: &Fx<'_>,
+    ) {
+        let awaited = vec![self.await_log_end(0, partition)];
+        let deadline = fx.now() + fx.config().broker.offsets_commit_timeout_ms.span();
+        self.responses.push(DelayedResponse { header, response, awaited, deadline });
+    }
+
+    fn await_log_end(&self, index: usize, partition: TopicPartition) -> Awaited {
+        let replica = &self.replicas[&partition];
+        Awaited { index, partition, epoch: replica.state.leader_epoch, offset: replica.log.end() }
+    }
+
+    pub(super) fn complete_responses(&mut self, fx: &mut Fx<'_>) {
+        for delayed in &mut self.responses {
+            delayed.awaited.retain(|awaited| {
+                let replica = &self.replicas[&awaited.partition];
+                let error = if replica.state.leader_epoch != awaited.epoch {
+                    Error::NotLeader
+                } else if replica.log.high_watermark >= awaited.offset {
+                    return false;
+                } else if replica.is_under_min_isr() {
+                    Error::NotEnoughReplicasAfterAppend
+                } else if self.network.alarm.is_due(delayed.deadline, fx) {
+                    Error::RequestTimedOut
+                } else {
+                    return true;
+                };
+                match &mut delayed.response {
+                    Response::Produced(results) => results[awaited.index] = Err(error),
+                    response => *response = Response::Failed(error),
+                }
+                false
+            });
+        }
+        for done in self.responses.extract_if(.., |delayed| delayed.awaited.is_empty()) {
+            self.sockets.respond(done.header, done.response, fx);
+        }
+    }
+}

@@ -1,0 +1,245 @@
+//! A replica, and what it does as leader: append, track the ISR and advance the high watermark.
+
+use std::sync::Arc;
+
+use rehearsal_sim::mutant;
+use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::time::LocalTime;
+
+use super::journal::Journal;
+use super::log::{Change, Log};
+use crate::kafka::api::{Error, IsrProposal};
+use crate::kafka::config::{Acks, CleanupPolicy, Policy};
+use crate::kafka::event::{Observed, ReplicaInfo, observe};
+use crate::kafka::metadata::{Metadata, PartitionState};
+use crate::kafka::record::{Batch, Extent};
+use crate::kafka::{Bug, Fx, TopicPartition};
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Replica {
+    pub(super) id: TopicPartition,
+    pub(super) name: Arc<str>,
+    pub(super) policy: Policy,
+    pub(super) state: PartitionState,
+    pub(super) log: Log,
+    pub(super) leader: Option<Leader>,
+    /// A follower does not fetch before this time.
+    pub(super) fetch_after: LocalTime,
+    /// Whether a follower has truncated its log in this leader epoch.
+    pub(super) has_truncated: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Leader {
+    /// The log end at the election. Earlier leaders committed nothing beyond it.
+    pub(super) epoch_start: u64,
+    followers: Vec<Progress>,
+    /// The ISR change that the controller has yet to decide.
+    pub(super) proposal: Option<IsrProposal>,
+    /// The offset of the latest consumer fetch.
+    pub(super) consumed: Option<u64>,
+}
+
+/// The leader's view of a follower.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Progress {
+    broker: NodeId,
+    broker_epoch: u64,
+    end: Option<u64>,
+    caught_up: Option<LocalTime>,
+    /// The time of the previous fetch, and the leader's log end then.
+    last_fetch: Option<(LocalTime, u64)>,
+}
+
+impl Progress {
+    fn is_caught_up(&self, leader_end: u64, fx: &Fx<'_>) -> bool {
+        let max_lag = fx.config().broker.replica_lag_time_max_ms.span();
+        self.end == Some(leader_end)
+            || self.caught_up.is_some_and(|at| fx.now().since(at) <= max_lag)
+    }
+}
+
+impl Replica {
+    pub(super) fn new(id: TopicPartition, log: Log, policy: Policy, fx: &Fx<'_>) -> Replica {
+        Replica {
+            id,
+            name: fx.config().partition_name(id).into(),
+            policy,
+            state: PartitionState::default(),
+            log,
+            leader: None,
+            fetch_after: fx.now(),
+            has_truncated: false,
+        }
+    }
+
+    pub(super) fn is_compacted(&self) -> bool {
+        self.policy.cleanup != CleanupPolicy::Delete
+    }
+
+    pub(super) fn is_under_min_isr(&self) -> bool {
+        self.state.isr.len() < self.policy.min_isr
+    }
+
+    pub(super) fn info(&self) -> ReplicaInfo {
+        ReplicaInfo {
+            partition: self.id,
+            name: self.name.clone(),
+            epoch: self.state.leader_epoch,
+            partition_epoch: self.state.partition_epoch,
+            is_leader: self.leader.is_some(),
+            unclean_epoch: self.state.unclean_epoch,
+            is_compacted: self.is_compacted(),
+        }
+    }
+
+    /// Adopts the controller's decision, and returns whether a new leader epoch began.
+    pub(super) fn update(
+        &mut self,
+        state: &PartitionState,
+        journal: &mut Journal,
+        fx: &mut Fx<'_>,
+    ) -> bool {
+        let old = std::mem::replace(&mut self.state, state.clone());
+        if (old.leader, old.leader_epoch) == (state.leader, state.leader_epoch) {
+            if let Some(leader) = &mut self.leader {
+                leader
+                    .proposal
+                    .take_if(|proposal| proposal.partition_epoch < state.partition_epoch);
+            }
+            return false;
+        }
+        (self.leader, self.fetch_after, self.has_truncated) = (None, fx.now(), false);
+        if state.leader == Some(fx.me()) {
+            let progress = |broker: &NodeId| Progress {
+                broker: *broker,
+                broker_epoch: 0,
+                end: None,
+                caught_up: state.isr.contains(broker).then_some(fx.now()),
+                last_fetch: None,
+            };
+            let followers =
+                state.replicas.iter().filter(|id| **id != fx.me()).map(progress).collect();
+            self.leader = Some(Leader {
+                epoch_start: self.log.end(),
+                followers,
+                proposal: None,
+                consumed: None,
+            });
+            observe(Observed::Elected(self.info(), Arc::new(self.log.clone())), fx);
+        } else if mutant!(fx, Bug::TruncatesToHighWatermark, false, state.leader.is_some()) {
+            self.truncate(self.log.high_watermark, journal, fx);
+        }
+        true
+    }
+
+    /// Appends a batch as leader, and returns its first offset.
+    pub(super) fn append(
+        &mut self,
+        mut batch: Batch,
+        acks: Acks,
+        journal: &mut Journal,
+        fx: &mut Fx<'_>,
+    ) -> Result<u64, Error> {
+        if acks == Acks::All && self.is_under_min_isr() {
+            return Err(Error::NotEnoughReplicas);
+        }
+        if let Some(original) = self.log.producers.check(&batch, self.log.start == 0)?
+            && mutant!(fx, Bug::RetryAppendedAgain, true, batch.sequence.is_none())
+        {
+            fx.count("batches_deduplicated", batch.sequence.is_some().into());
+            return Ok(original);
+        }
+        let start = self.log.end();
+        batch.extent = Extent { start, end: start + batch.count(), epoch: self.state.leader_epoch };
+        batch.appended = fx.wall();
+        let batch = Arc::new(batch);
+        observe(Observed::Appended(self.id, batch.clone()), fx);
+        journal.write(self.id, &mut self.log, Change::Append(batch));
+        Ok(start)
+    }
+
+    /// A follower's fetch acknowledges everything before `offset`, and may return it to the ISR.
+    pub(super) fn on_follower_fetch(
+        &mut self,
+        broker: NodeId,
+        broker_epoch: u64,
+        offset: u64,
+        metadata: &Metadata,
+        fx: &Fx<'_>,
+    ) {
+        let Some(leader) = &mut self.leader else { return };
+        let is_sender = |f: &&mut Progress| f.broker == broker && f.broker_epoch <= broker_epoch;
+        let Some(follower) = leader.followers.iter_mut().find(is_sender) else { return };
+        // Under constant load, a healthy follower only reaches the log end of its previous fetch.
+        let this_fetch = (fx.now(), self.log.end());
+        for (time, end) in follower.last_fetch.replace(this_fetch).into_iter().chain([this_fetch]) {
+            if offset >= end {
+                follower.caught_up = Some(time);
+            }
+        }
+        (follower.end, follower.broker_epoch) = (Some(offset), broker_epoch);
+        if !self.state.isr.contains(&broker)
+            && leader.proposal.is_none()
+            && offset >= self.log.high_watermark.max(leader.epoch_start)
+            && metadata.is_isr_eligible(broker, broker_epoch, fx)
+        {
+            leader.proposal = Some(IsrProposal {
+                partition_epoch: self.state.partition_epoch,
+                isr: [&self.state.isr[..], &[broker]].concat(),
+                joining: Some((broker, broker_epoch)),
+            });
+        }
+    }
+
+    pub(super) fn shrink_isr(&mut self, fx: &Fx<'_>) {
+        let Some(leader) = &mut self.leader else { return };
+        let mut isr = self.state.isr.clone();
+        for lagging in leader.followers.iter().filter(|f| !f.is_caught_up(self.log.end(), fx)) {
+            isr.retain(|member| *member != lagging.broker);
+        }
+        if isr != self.state.isr && leader.proposal.is_none() {
+            let partition_epoch = self.state.partition_epoch;
+            leader.proposal = Some(IsrProposal { partition_epoch, isr, joining: None });
+        }
+    }
+
+    /// Commits what every current, proposed or imminent ISR member has.
+    pub(super) fn advance_high_watermark(&mut self, metadata: &Metadata, fx: &mut Fx<'_>) {
+        let Some(leader) = &self.leader else { return };
+        let end = self.log.end();
+        if end == self.log.high_watermark || self.is_under_min_isr() {
+            return;
+        }
+        let is_awaited = |f: &&Progress| {
+            self.state.isr.contains(&f.broker)
+                || leader.proposal.as_ref().is_some_and(|proposal| proposal.isr.contains(&f.broker))
+                || (f.is_caught_up(end, fx) && !metadata.brokers[f.broker.index()].is_fenced)
+        };
+        let awaited = leader.followers.iter().filter(is_awaited);
+        let offset = awaited.map(|follower| follower.end.unwrap_or(0)).fold(end, u64::min);
+        if offset > self.log.high_watermark {
+            self.commit(offset, fx);
+            self.report_lag(fx);
+        }
+    }
+
+    /// Raises the high watermark, on a leader or a follower.
+    pub(super) fn commit(&mut self, offset: u64, fx: &mut Fx<'_>) {
+        let offset = offset.min(self.log.end());
+        if offset > self.log.high_watermark {
+            let batches = self.log.read(self.log.high_watermark, offset).map(|batch| batch.extent);
+            observe(Observed::Committed(self.info(), batches.collect()), fx);
+            self.log.high_watermark = offset;
+        }
+    }
+
+    /// The leader reports consumer lag, so that it keeps growing while the consumer is down.
+    pub(super) fn report_lag(&self, fx: &mut Fx<'_>) {
+        if let Some(Leader { consumed: Some(consumed), .. }) = self.leader {
+            let lag = self.log.high_watermark.saturating_sub(consumed);
+            fx.max_level_of(&self.name, "Consumer lag (records)", lag);
+            fx.gauge("consumer_lag", i64::try_from(lag).unwrap_or(i64::MAX));
+        }
+    }
+}

@@ -1,0 +1,52 @@
+//! What traces and the replay show of a broker.
+
+use rehearsal_sim::protocol::Standing;
+use rehearsal_sim::view::View;
+
+use super::Broker;
+use crate::kafka::TopicPartition;
+
+/// The partition whose leader the fault target `leader` selects.
+const FIRST: TopicPartition = TopicPartition::new(0, 0);
+
+impl Broker {
+    pub(in crate::kafka) fn standing(&self) -> Standing {
+        self.replicas.get(&FIRST).map_or(Standing::NONE, |replica| Standing {
+            rank: if replica.leader.is_some() { "leader" } else { "follower" },
+            epoch: replica.state.leader_epoch,
+        })
+    }
+
+    pub(in crate::kafka) fn view(&self, view: &mut View) {
+        const NAMES: [&str; 8] = [
+            "replica_1",
+            "replica_2",
+            "replica_3",
+            "replica_4",
+            "replica_5",
+            "replica_6",
+            "replica_7",
+            "replica_8",
+        ];
+        let shown = self.replicas.values().filter(|replica| !replica.id.is_internal());
+        for (field, replica) in NAMES.into_iter().zip(shown) {
+            let (name, log) = (&replica.name, &replica.log);
+            match replica.leader {
+                Some(_) => view.field(
+                    field,
+                    format_args!("{name} {log:?} leader, ISR {:?}", replica.state.isr),
+                ),
+                None => view.field(field, format_args!("{name} {log:?}")),
+            }
+        }
+        if let Some(replica) = self.replicas.get(&FIRST) {
+            // Cells count from 1, so the last committed cell's number is the high watermark.
+            let log = &replica.log;
+            let epoch =
+                |offset| log.read(offset, u64::MAX).next().map_or(0, |batch| batch.extent.epoch);
+            let cells = (log.start..log.end()).map(|offset| epoch(offset).to_string());
+            view.log("log", log.start + 1, cells, log.high_watermark);
+            view.epochs("records", log.end(), (log.start..log.end()).rev().map(epoch));
+        }
+    }
+}

@@ -1,0 +1,179 @@
+//! Passes what the applications sent and processed to the log checker, which finds the anomalies of
+//! Jepsen's Kafka workload.
+
+use std::collections::BTreeMap;
+
+use rehearsal_sim::assessment::Assessment;
+use rehearsal_sim::check::log::{Batch, LogHistory, LogOp, LogRules, LogStep, log};
+use rehearsal_sim::invariant::{Breach, Evidence, Invariant, Monitor, Note, Shared};
+use rehearsal_sim::service::Outcome;
+use rehearsal_sim::time::SimTime;
+
+use super::ledger::{self, Ledger, Status, Waived, index};
+use crate::kafka::event::Observed;
+use crate::kafka::{Event, TopicPartition};
+
+pub(super) const NO_LOG_ANOMALIES: Invariant<Event> = Invariant {
+    name: "no_log_anomalies",
+    sentence: "consumers see no lost, duplicated, reordered or aborted write that the settings rule out",
+    citation: "Jepsen's Kafka workload; KIP-98",
+    new: |cluster| {
+        let ledger = cluster.ghost(|_| Ledger::default());
+        Box::new(Recorder {
+            ledger,
+            limit: 0,
+            sends: BTreeMap::new(),
+            polls: Vec::new(),
+            polled: 0,
+        })
+    },
+};
+
+/// Jepsen's anomalies and the metrics that count them.
+const METRICS: [(&str, &str); 5] = [
+    ("G1a", "anomaly_aborted_read"),
+    ("duplicate", "anomaly_duplicate"),
+    ("inconsistent-offsets", "anomaly_inconsistent_offsets"),
+    ("lost-write", "anomaly_lost_write"),
+    ("nonmonotonic-send", "anomaly_nonmonotonic_send"),
+];
+
+/// An operation's start, node, steps and outcome.
+type Operation = (SimTime, u32, Vec<LogStep>, Outcome<()>);
+
+struct Recorder {
+    ledger: Shared<Ledger>,
+    limit: u64,
+    /// By record ID.
+    sends: BTreeMap<u64, LogStep>,
+    polls: Vec<Operation>,
+    polled: u64,
+}
+
+/// The checker calls partition 2 of the first topic `k2`, and of the second topic `k1002`.
+fn key(id: TopicPartition) -> u64 {
+    u64::from(id.topic) * 1000 + u64::from(id.partition)
+}
+
+fn is_permitted(anomaly: &str, waived: &Waived) -> bool {
+    match anomaly {
+        // The accounting reports these records as in flight or lost.
+        "unseen" => true,
+        "G1a" => waived.isolation,
+        "lost-write" => waived.durability || waived.completeness,
+        "duplicate" | "nonmonotonic-send" | "int-nonmonotonic-poll" | "int-poll-skip" => {
+            waived.idempotence
+        }
+        "inconsistent-offsets" => waived.durability,
+        _ => false,
+    }
+}
+
+impl Recorder {
+    fn history(&mut self) -> LogHistory {
+        let ledger = self.ledger.get();
+        let mut operations = std::mem::take(&mut self.polls);
+        let open = ledger.open.values().map(|ids| (ids, &Outcome::Unknown));
+        for (ids, outcome) in ledger.ended.iter().map(|(ids, outcome)| (ids, outcome)).chain(open) {
+            let Some(first) = ids.first().map(|id| ledger.entries[index(*id)]) else { continue };
+            let steps = ids.iter().filter_map(|id| self.sends.remove(id)).collect();
+            operations.push((first.created, first.producer, steps, outcome.clone()));
+        }
+        for (id, send) in std::mem::take(&mut self.sends) {
+            let entry = ledger.entries[index(id)];
+            operations.push(match entry.status {
+                Status::Acknowledged => {
+                    (entry.created, entry.producer, vec![send], Outcome::Ok(()))
+                }
+                // As in Jepsen, an indeterminate send has no order among its client's other sends.
+                _ => (entry.created, !u32::try_from(id).unwrap_or(0), vec![send], Outcome::Unknown),
+            });
+        }
+        operations.sort_by_key(|operation| operation.0);
+        let mut history = LogHistory::default();
+        for (at, node, steps, outcome) in operations {
+            let operation = LogOp::Steps(steps);
+            let call = history.call(node, operation.clone(), at);
+            match outcome {
+                Outcome::Ok(()) => history.end(call, operation, at),
+                Outcome::Failed => history.end(call, Outcome::Failed, at),
+                Outcome::Unknown => {}
+            }
+        }
+        history
+    }
+}
+
+impl Monitor<Event> for Recorder {
+    fn kinds(&self) -> &'static [&'static str] {
+        ledger::KINDS
+    }
+
+    fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
+        let records = self.ledger.read(note).entries.len() as u64;
+        match &note.event.0 {
+            _ if records > self.limit => {}
+            Observed::ProducerStarted { history_limit, .. } => self.limit = *history_limit,
+            Observed::Appended(partition, batch) => {
+                for (_, record) in batch.records() {
+                    self.sends.entry(record.id).or_insert(LogStep::Send {
+                        key: key(*partition),
+                        value: record.id,
+                        offset: None,
+                    });
+                }
+            }
+            Observed::Acknowledged { partition, offset, records } => {
+                for (delta, record) in (0..).zip(records.iter()) {
+                    let offset = offset.map(|first| first + delta);
+                    self.sends.insert(
+                        record.id,
+                        LogStep::Send { key: key(*partition), value: record.id, offset },
+                    );
+                }
+            }
+            Observed::Processed(polled) => {
+                let records = (polled.offset..)
+                    .map(Some)
+                    .zip(polled.records().iter().map(|r| r.id))
+                    .collect();
+                let poll = LogStep::Poll(vec![Batch { key: key(polled.partition), records }]);
+                self.polls.push((note.at, note.node.0, vec![poll], Outcome::Ok(())));
+                self.polled += polled.records().len() as u64;
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn examined(&self) -> Option<Evidence> {
+        Some(Evidence::new(self.polled, "processed records"))
+    }
+
+    fn finish(&mut self, run: &mut Assessment) -> Result<(), Breach> {
+        let name = [NO_LOG_ANOMALIES.name];
+        if self.ledger.get().entries.len() as u64 > self.limit {
+            let names = [&name[..], &METRICS.map(|(_, metric)| metric)].concat();
+            run.unchecked(&names, "the run has more records than `history_limit`");
+            return Ok(());
+        }
+        let rules = LogRules { may_rebalance: true, orders_writes: false, has_real_time: false };
+        let problems = log(&self.history(), rules).list;
+        for (anomaly, metric) in METRICS {
+            run.set_metric(
+                metric,
+                problems.iter().filter(|p| p.name == anomaly).map(|p| p.count).sum(),
+            );
+        }
+        let waived = &self.ledger.get().waived;
+        if waived.all {
+            run.unchecked(&name, "an unclean election permits every anomaly");
+            return Ok(());
+        }
+        let forbidden =
+            problems.into_iter().find(|p| !p.is_allowed && !is_permitted(&p.name, waived));
+        forbidden.map_or(Ok(()), |problem| {
+            Err(Breach { message: problem.explanation.sentence, nodes: Vec::new() })
+        })
+    }
+}

@@ -1,0 +1,190 @@
+//! Settings, with the names and defaults of Apache Kafka 3.9.
+
+/// Declares a settings table. Each line is `"name" field: Type = default`.
+macro_rules! settings {
+    ($(#[$outer:meta])* $table:ident {
+        $($(#[$inner:meta])* $name:literal $field:ident: $type:ty = $default:expr,)*
+    }) => {
+        #[derive(Clone, Debug, PartialEq, Eq, Hash)]
+        #[derive(serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
+        $(#[$outer])*
+        #[serde(deny_unknown_fields, default)]
+        #[non_exhaustive]
+        pub struct $table {
+            $($(#[$inner])* #[serde(rename = $name)] pub $field: $type,)*
+        }
+
+        impl Default for $table {
+            fn default() -> Self {
+                Self { $($field: $default,)* }
+            }
+        }
+    };
+}
+
+mod clients;
+mod cluster;
+mod review;
+mod unmodelled;
+mod values;
+mod vary;
+
+use rehearsal_protocols_consensus::raft;
+use rehearsal_sim::protocol::{self, Remark};
+use rehearsal_sim::random::Stream;
+use rehearsal_sim::time::Span;
+
+pub use clients::{ConsumerConfig, ProducerConfig, SinkConfig, SourceConfig};
+pub use cluster::{BrokerConfig, Growth, TopicConfig};
+pub use values::{
+    Acks, CleanupPolicy, CommitOrder, IsolationLevel, Millis, OffsetReset, Partitioner, Strategy,
+};
+
+use super::record::{OFFSETS, TRANSACTIONS, TopicId, TopicPartition};
+
+settings! {
+    /// Kafka settings. Dotted names and their defaults are those of Apache Kafka 3.9.
+    Config {
+        /// Broker and controller settings, as in `server.properties`.
+        "broker" broker: BrokerConfig = BrokerConfig::default(),
+        /// Producer settings.
+        "producer" producer: ProducerConfig = ProducerConfig::default(),
+        /// Consumer settings.
+        "consumer" consumer: ConsumerConfig = ConsumerConfig::default(),
+        /// The topics. Default: one topic, `events`.
+        "topic" topic: Vec<TopicConfig> = vec![TopicConfig::default()],
+        /// The `broker.rack` of each broker, in order. Default: no racks.
+        "racks" racks: Vec<String> = Vec::new(),
+        /// The application on the producer nodes.
+        "source" source: SourceConfig = SourceConfig::default(),
+        /// The application on the consumer nodes.
+        "sink" sink: SinkConfig = SinkConfig::default(),
+        /// Size of a record in bytes. Default 100.
+        #[schemars(range(min = 1, max = 1_048_576))]
+        "record_size" record_size: u64 = 100,
+        /// Time until the operating system writes a broker's page cache to disk. A crash loses
+        /// the cache; "0s" approximates a process crash on a host that stays up. Default 30s
+        /// (Linux's `vm.dirty_expire_centisecs`).
+        "writeback" writeback: Span = Span::secs(30),
+        /// Runs with more records than this skip the `no_log_anomalies` check. Default 20000.
+        "history_limit" history_limit: u64 = 20_000,
+    }
+}
+
+impl Config {
+    /// Looks up a topic by name.
+    pub fn topic_id(&self, name: &str) -> Option<TopicId> {
+        self.topics().find(|(_, topic)| topic.name == name).map(|(id, _)| id)
+    }
+
+    pub(super) fn topics(&self) -> impl Iterator<Item = (TopicId, &TopicConfig)> {
+        (0..).zip(&self.topic)
+    }
+
+    /// Returns a partition's name, such as `events-0`.
+    pub fn partition_name(&self, partition: TopicPartition) -> String {
+        let topic = self.topic.get(usize::from(partition.topic));
+        topic.map_or_else(
+            || format!("{partition:?}"),
+            |topic| format!("{}-{}", topic.name, partition.partition),
+        )
+    }
+
+    /// Applies the broker's defaults to a topic.
+    ///
+    /// Internal topics get at most one partition and one replica per broker. Further partitions
+    /// would repeat the same placements and fail over together.
+    pub(super) fn policy(&self, id: TopicId, brokers: u16) -> Policy {
+        let broker = &self.broker;
+        let topic = self.topic.get(usize::from(id));
+        let (partitions, replicas, min_isr) = match id {
+            OFFSETS => (
+                broker.offsets_topic_num_partitions.min(brokers),
+                broker.offsets_topic_replication_factor.min(brokers),
+                broker.min_insync_replicas,
+            ),
+            TRANSACTIONS => (
+                broker.transaction_state_log_num_partitions.min(brokers),
+                broker.transaction_state_log_replication_factor.min(brokers),
+                broker.transaction_state_log_min_isr,
+            ),
+            _ => (
+                topic.and_then(|t| t.partitions).unwrap_or(broker.num_partitions),
+                topic
+                    .and_then(|t| t.replication_factor)
+                    .unwrap_or(broker.default_replication_factor),
+                topic.and_then(|t| t.min_insync_replicas).unwrap_or(broker.min_insync_replicas),
+            ),
+        };
+        let unclean = topic.and_then(|t| t.unclean_leader_election_enable);
+        let cleanup = topic.map(|t| t.cleanup_policy.unwrap_or(broker.log_cleanup_policy));
+        let retention = topic.and_then(|t| t.retention_ms).unwrap_or(broker.retention_ms());
+        let bytes = topic.and_then(|t| t.retention_bytes).unwrap_or(broker.log_retention_bytes);
+        Policy {
+            partitions,
+            replicas,
+            min_isr: min_isr.min(replicas).into(),
+            unclean_election: id != TRANSACTIONS
+                && unclean.unwrap_or(broker.unclean_leader_election_enable),
+            cleanup: cleanup.unwrap_or(CleanupPolicy::Compact),
+            retention: u64::try_from(retention).ok().map(|ms| Millis(ms).span()),
+            retention_bytes: u64::try_from(bytes).ok(),
+        }
+    }
+
+    /// Maps KRaft's timeouts to the controllers' Raft.
+    pub(super) fn raft(&self) -> raft::Config {
+        let silence = self.broker.controller_quorum_fetch_timeout_ms.span();
+        let jitter = self.broker.controller_quorum_election_timeout_ms.span();
+        raft::Config {
+            election_timeout: (silence..silence + jitter).into(),
+            heartbeat: Span(silence.0 / 4),
+            check_quorum: true,
+            snapshot_after: Some(64),
+            ..raft::Config::default()
+        }
+    }
+}
+
+/// The effective settings of a topic.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Policy {
+    pub(super) partitions: u16,
+    pub(super) replicas: u16,
+    pub(super) min_isr: usize,
+    pub(super) unclean_election: bool,
+    pub(super) cleanup: CleanupPolicy,
+    pub(super) retention: Option<Span>,
+    pub(super) retention_bytes: Option<u64>,
+}
+
+impl protocol::Config for Config {
+    const STARTER: Option<&'static str> = Some(
+        "[kafka]\n\
+         broker.num.partitions = 3\n\
+         broker.default.replication.factor = 3\n\
+         broker.min.insync.replicas = 2\n\
+         producer.acks = \"all\"\n\
+         consumer.auto.offset.reset = \"earliest\"\n",
+    );
+
+    fn review(&self, _: Span) -> Vec<Remark> {
+        review::settings(self)
+    }
+
+    fn review_cluster(&self, counts: &[u32]) -> Vec<Remark> {
+        review::cluster(self, counts)
+    }
+
+    fn review_beside(&self, common: &Self) -> Vec<Remark> {
+        review::overrides(self, common)
+    }
+
+    fn longest_wait(&self) -> Span {
+        self.producer.request_timeout_ms.span() + self.broker.replica_lag_time_max_ms.span() * 2
+    }
+
+    fn vary(self, rng: &mut Stream, _: Span) -> Self {
+        vary::settings(self, rng)
+    }
+}

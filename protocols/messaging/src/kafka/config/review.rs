@@ -1,0 +1,160 @@
+//! Rejects combinations of settings that Kafka rejects or that cannot be simulated.
+
+use rehearsal_protocols_common::limits;
+use rehearsal_sim::protocol::Remark;
+
+use super::{Acks, Config, OFFSETS, TRANSACTIONS};
+
+const MAX_TOPICS: usize = 100;
+const MAX_BROKERS: u16 = 100;
+const MAX_REPLICAS: u64 = 10_000;
+
+fn error(key: &'static str, message: &str, help: &str) -> Remark {
+    Remark { is_error: true, key, message: message.to_owned(), help: help.to_owned() }
+}
+
+pub(super) fn settings(config: &Config) -> Vec<Remark> {
+    let Config { broker, producer, consumer, .. } = config;
+    let is_transactional = producer.transactional_id.is_some();
+    let rules = [
+        (
+            producer.is_idempotent() && (producer.acks != Acks::All || producer.retries == 0),
+            "producer.enable.idempotence",
+            "idempotence requires `acks = \"all\"` and at least one retry",
+            "change those settings, or remove `enable.idempotence`",
+        ),
+        (
+            producer.is_idempotent() && producer.max_in_flight_requests_per_connection > 5,
+            "producer.max.in.flight.requests.per.connection",
+            "an idempotent producer allows at most 5 requests in flight",
+            "use 5 or fewer, or set `enable.idempotence = false`",
+        ),
+        (
+            is_transactional && !producer.is_idempotent(),
+            "producer.transactional.id",
+            "transactions require idempotence",
+            "set `enable.idempotence = true` and `acks = \"all\"`",
+        ),
+        (
+            is_transactional && producer.transaction_timeout_ms > broker.transaction_max_timeout_ms,
+            "producer.transaction.timeout.ms",
+            "the transaction timeout exceeds the broker's `transaction.max.timeout.ms`",
+            "reduce the timeout, or raise the broker's limit",
+        ),
+        (
+            producer.delivery_timeout_ms.span()
+                < producer.linger_ms.span() + producer.request_timeout_ms.span(),
+            "producer.delivery.timeout.ms",
+            "`delivery.timeout.ms` must be at least `linger.ms` + `request.timeout.ms`",
+            "raise it, or reduce `request.timeout.ms`",
+        ),
+        (
+            consumer.heartbeat_interval_ms >= consumer.session_timeout_ms,
+            "consumer.session.timeout.ms",
+            "`session.timeout.ms` must exceed `heartbeat.interval.ms`",
+            "allow at least three heartbeats per session",
+        ),
+        (
+            broker.broker_heartbeat_interval_ms >= broker.broker_session_timeout_ms,
+            "broker.broker.session.timeout.ms",
+            "`broker.session.timeout.ms` must exceed `broker.heartbeat.interval.ms`",
+            "allow at least three heartbeats per session",
+        ),
+        (
+            broker.replica_fetch_wait_max_ms
+                > broker.replica_lag_time_max_ms.min(broker.replica_socket_timeout_ms),
+            "broker.replica.fetch.wait.max.ms",
+            "the fetch wait exceeds `replica.lag.time.max.ms` or `replica.socket.timeout.ms`",
+            "reduce `replica.fetch.wait.max.ms`",
+        ),
+    ];
+    let broken = rules.into_iter().filter(|rule| rule.0);
+    broken.map(|(_, key, message, help)| error(key, message, help)).chain(topics(config)).collect()
+}
+
+fn topics(config: &Config) -> Option<Remark> {
+    if !(1..=MAX_TOPICS).contains(&config.topic.len()) {
+        let message = format!("there must be 1 to {MAX_TOPICS} topics");
+        return Some(error("topic", &message, "remove `topic` to use the default"));
+    }
+    let is_legal = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
+    config.topics().find_map(|(id, topic)| {
+        let partitions = config.policy(id, MAX_BROKERS).partitions;
+        let (problem, help) =
+            if !(1..250).contains(&topic.name.len()) || !topic.name.chars().all(is_legal) {
+                ("has an invalid name", "use 1 to 249 ASCII letters, digits, `.`, `_` and `-`")
+            } else if config.topic_id(&topic.name) != Some(id) {
+                ("is declared twice", "give each topic its own `name`")
+            } else if topic.grow.as_ref().is_some_and(|grow| grow.partitions <= partitions) {
+                ("can only gain partitions", "set `grow.partitions` to the new, larger total")
+            } else {
+                return None;
+            };
+        Some(error("topic", &format!("topic {:?} {problem}", topic.name), help))
+    })
+}
+
+pub(super) fn cluster(config: &Config, counts: &[u32]) -> Vec<Remark> {
+    let (brokers, controllers) = (counts[0], counts[1]);
+    let mut remarks = Vec::new();
+    remarks.extend(limits::required("cluster.controllers", controllers, "they elect the leaders"));
+    let keys = ["cluster.brokers", "cluster.controllers", "cluster.producers", "cluster.consumers"];
+    for ((key, limit), count) in keys.into_iter().zip([MAX_BROKERS, 9, 1000, 1000]).zip(counts) {
+        remarks.extend(limits::product(key, "nodes of this role", &[*count], limit.into()));
+    }
+    if !config.racks.is_empty() && config.racks.len() != brokers as usize {
+        let message = format!("`racks` has {} entries for {brokers} brokers", config.racks.len());
+        remarks.push(error("racks", &message, "name the rack of every broker"));
+    }
+    let mut total = 0_u32;
+    for (id, topic) in config.topics().take(MAX_TOPICS) {
+        let policy = config.policy(id, MAX_BROKERS);
+        let has = format!("topic {:?} has a replication factor of {}", topic.name, policy.replicas);
+        if u32::from(policy.replicas) > brokers {
+            let key =
+                topic.replication_factor.map_or("broker.default.replication.factor", |_| "topic");
+            let message = format!("{has}, but `cluster.brokers` is {brokers}");
+            remarks.push(error(key, &message, "add brokers, or reduce the replication factor"));
+        }
+        if topic.min_insync_replicas.unwrap_or(config.broker.min_insync_replicas) > policy.replicas
+        {
+            let key = topic.min_insync_replicas.map_or("broker.min.insync.replicas", |_| "topic");
+            let message = format!("{has}, which limits `min.insync.replicas`");
+            remarks.push(Remark { is_error: false, ..error(key, &message, "add replicas") });
+        }
+        let partitions = topic.grow.as_ref().map_or(policy.partitions, |grow| grow.partitions);
+        total = total.saturating_add(u32::from(partitions) * u32::from(policy.replicas));
+    }
+    remarks.extend(limits::product("topic", "partition replicas", &[total], MAX_REPLICAS));
+    remarks
+}
+
+pub(super) fn overrides(own: &Config, common: &Config) -> Vec<Remark> {
+    let mut ids = own.topics().take(MAX_TOPICS).map(|(id, _)| id).chain([OFFSETS, TRANSACTIONS]);
+    let features = |Config { broker, .. }: &Config| {
+        (broker.transaction_version, broker.eligible_leader_replicas_enable)
+    };
+    let differences = [
+        ("topic", "topics", own.topic != common.topic),
+        ("racks", "racks", own.racks != common.racks),
+        (
+            "source",
+            "records per call",
+            own.source.records_per_call != common.source.records_per_call,
+        ),
+        ("broker", "cluster features", features(own) != features(common)),
+        (
+            "broker",
+            "topic defaults",
+            ids.any(|id| own.policy(id, MAX_BROKERS) != common.policy(id, MAX_BROKERS)),
+        ),
+    ];
+    let first = differences.into_iter().find(|(_, _, differs)| *differs);
+    Vec::from_iter(first.map(|(key, what, _)| {
+        error(
+            key,
+            &format!("{what} must be the same on all nodes"),
+            "set them for the whole cluster",
+        )
+    }))
+}

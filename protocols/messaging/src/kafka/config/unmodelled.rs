@@ -1,0 +1,61 @@
+//! Kafka settings that are accepted with a warning and have no effect. `*` ends a prefix.
+
+pub(super) const BROKER: &str = "\
+    advertised.* allow.everyone.if.no.acl.found alter.* authorizer.class.name \
+    auto.create.topics.enable auto.include.jmx.reporter background.threads broker.id \
+    broker.id.generation.enable broker.rack client.quota.callback.class compression.* \
+    config.providers* confluent.* connection.failed.authentication.delay.ms \
+    connections.max.idle.ms connections.max.reauth.ms control.plane.listener.name \
+    controlled.shutdown.* controller.listener.names controller.quorum.append.linger.ms \
+    controller.quorum.bootstrap.servers controller.quorum.election.backoff.max.ms \
+    controller.quorum.retry.backoff.ms controller.quorum.voters controller.quota.* \
+    controller.socket.timeout.ms create.topic.policy.class.name delegation.token.* \
+    delete.records.purgatory.purge.interval.requests delete.topic.enable early.start.listeners \
+    fetch.max.bytes fetch.purgatory.purge.interval.requests group.consumer.* group.coordinator.* \
+    group.max.session.timeout.ms group.max.size group.min.session.timeout.ms group.share.* \
+    initial.broker.registration.timeout.ms inter.broker.* kafka.metrics.* \
+    leader.imbalance.per.broker.percentage listener.* listeners log.cleaner.dedupe.buffer.size \
+    log.cleaner.enable log.cleaner.io.* \
+    log.cleaner.max.compaction.lag.ms log.cleaner.min.* log.cleaner.threads log.dir \
+    log.dir.failure.timeout.ms log.dirs log.flush.offset.checkpoint.interval.ms \
+    log.flush.scheduler.interval.ms log.flush.start.offset.checkpoint.interval.ms log.index.* \
+    log.local.* log.message.* log.preallocate log.roll.* log.segment.* max.connection* \
+    max.incremental.fetch.session.cache.slots max.request.partition.size.limit message.max.bytes \
+    metadata.* metric.reporters metrics.* node.id num.io.threads num.network.threads \
+    num.recovery.threads.per.data.dir num.replica.* offset.metadata.max.bytes \
+    offsets.commit.required.acks offsets.load.buffer.size offsets.retention.* \
+    offsets.topic.compression.codec offsets.topic.segment.bytes password.encoder.* \
+    principal.builder.class process.roles producer.id.* \
+    producer.purgatory.purge.interval.requests queued.max.* quota.* remote.* \
+    replica.fetch.min.bytes replica.fetch.response.max.bytes \
+    replica.high.watermark.checkpoint.interval.ms replica.selector.class \
+    replica.socket.receive.buffer.bytes replication.quota.* request.timeout.ms \
+    reserved.broker.max.id sasl.* security.* share.* socket.* ssl.* super.users \
+    telemetry.max.bytes transaction.remove.expired.transaction.cleanup.interval.ms \
+    transaction.state.log.load.buffer.size transaction.state.log.segment.bytes \
+    transactional.id.expiration.ms unclean.leader.election.interval.ms zookeeper.*";
+
+pub(super) const TOPIC: &str = "\
+    compression.* confluent.* delete.retention.ms file.delete.delay.ms flush.messages flush.ms \
+    follower.replication.throttled.replicas index.interval.bytes \
+    leader.replication.throttled.replicas local.retention.* max.compaction.lag.ms \
+    max.message.bytes message.* min.cleanable.dirty.ratio min.compaction.lag.ms preallocate \
+    remote.* segment.*";
+
+pub(super) const PRODUCER: &str = "\
+    auto.include.jmx.reporter basic.auth.* bootstrap.servers client.dns.lookup client.id \
+    client.rack compression.* config.providers* confluent.* connections.max.idle.ms \
+    enable.metrics.push interceptor.classes key.serializer max.block.ms max.request.size \
+    metadata.max.idle.ms metadata.recovery.* metric.reporters metrics.* \
+    partitioner.adaptive.partitioning.enable partitioner.availability.timeout.ms \
+    partitioner.class receive.buffer.bytes reconnect.backoff.max.ms reconnect.backoff.ms sasl.* \
+    schema.registry.* security.* send.buffer.bytes socket.* ssl.* value.serializer";
+
+pub(super) const CONSUMER: &str = "\
+    allow.auto.create.topics auto.include.jmx.reporter basic.auth.* bootstrap.servers check.crcs \
+    client.dns.lookup client.id client.rack config.providers* confluent.* \
+    connections.max.idle.ms default.api.timeout.ms enable.metrics.push exclude.internal.topics \
+    fetch.max.bytes group.id group.protocol group.remote.assignor interceptor.classes \
+    key.deserializer metadata.recovery.* metric.reporters metrics.* receive.buffer.bytes \
+    reconnect.backoff.max.ms reconnect.backoff.ms retry.backoff.max.ms sasl.* schema.registry.* \
+    security.* send.buffer.bytes socket.* ssl.* value.deserializer";

@@ -1,0 +1,178 @@
+//! The types of setting values.
+
+use std::borrow::Cow;
+
+use rehearsal_sim::time::Span;
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer, Serialize};
+
+/// A duration in milliseconds.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(transparent)]
+#[schemars(inline)]
+pub struct Millis(pub u64);
+
+impl Millis {
+    /// Converts to a duration. Kafka's "forever", `Long.MAX_VALUE`, becomes about 30 years.
+    pub fn span(self) -> Span {
+        Span::millis(self.0.min(1_000_000_000_000))
+    }
+}
+
+/// The replicas that must have a record before it is acknowledged.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize)]
+#[non_exhaustive]
+pub enum Acks {
+    /// None: the producer does not wait for a response.
+    #[serde(rename = "0")]
+    None,
+    /// The leader.
+    #[serde(rename = "1")]
+    Leader,
+    /// All in-sync replicas.
+    #[serde(rename = "all")]
+    All,
+}
+
+impl<'de> Deserialize<'de> for Acks {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        #[derive(Deserialize)]
+        #[serde(untagged)]
+        enum Written {
+            Number(i64),
+            Text(String),
+        }
+        let text = Written::deserialize(deserializer).map(|written| match written {
+            Written::Number(number) => number.to_string(),
+            Written::Text(text) => text,
+        });
+        match text.as_deref() {
+            Ok("0") => Ok(Acks::None),
+            Ok("1") => Ok(Acks::Leader),
+            Ok("-1" | "all") => Ok(Acks::All),
+            _ => Err(D::Error::custom("`acks` must be 0, 1, -1 or \"all\"")),
+        }
+    }
+}
+
+impl JsonSchema for Acks {
+    fn schema_name() -> Cow<'static, str> {
+        "Acks".into()
+    }
+
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
+        json_schema!({ "anyOf": [
+            { "type": "string", "enum": ["all", "-1", "0", "1"] },
+            { "type": "integer", "minimum": -1, "maximum": 1 },
+        ] })
+    }
+}
+
+/// A consumer group's partition assignor.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case", try_from = "String")]
+#[schemars(inline, with = "String")]
+#[non_exhaustive]
+pub enum Strategy {
+    /// Consecutive partitions of each topic.
+    Range,
+    /// All partitions in turn.
+    RoundRobin,
+    /// A balanced assignment that moves few partitions.
+    Sticky,
+    /// Like `Sticky`, but members keep consuming during a rebalance.
+    CooperativeSticky,
+}
+
+impl TryFrom<String> for Strategy {
+    type Error = String;
+
+    /// Takes the first of a list of Java class names or librdkafka names.
+    fn try_from(list: String) -> Result<Self, String> {
+        let parse = |name: &str| match name.trim_start_matches("org.apache.kafka.clients.consumer.")
+        {
+            "range" | "RangeAssignor" => Ok(Strategy::Range),
+            "roundrobin" | "round-robin" | "RoundRobinAssignor" => Ok(Strategy::RoundRobin),
+            "sticky" | "StickyAssignor" => Ok(Strategy::Sticky),
+            "cooperative-sticky" | "CooperativeStickyAssignor" => Ok(Strategy::CooperativeSticky),
+            _ => Err(format!(
+                "unknown assignor `{name}`: use range, roundrobin, sticky or cooperative-sticky"
+            )),
+        };
+        let all = list.split(',').map(str::trim).map(parse).collect::<Result<Vec<_>, _>>()?;
+        // Rebalancing is cooperative only if every listed assignor supports it.
+        let is_mixed = all.iter().any(|other| *other != all[0]);
+        Ok(if all[0] == Strategy::CooperativeSticky && is_mixed {
+            Strategy::Sticky
+        } else {
+            all[0]
+        })
+    }
+}
+
+/// How a broker removes old records.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum CleanupPolicy {
+    /// Delete records beyond the retention time or size.
+    Delete,
+    /// Keep the latest record of each key.
+    Compact,
+    /// Do both.
+    #[serde(rename = "compact,delete", alias = "delete,compact")]
+    #[serde(alias = "compact, delete", alias = "delete, compact")]
+    Both,
+}
+
+/// How a producer maps keys to partitions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Partitioner {
+    /// Murmur2, as in the Java client.
+    Murmur2Random,
+    /// CRC-32, the default of librdkafka.
+    ConsistentRandom,
+}
+
+/// Where a consumer starts without a valid offset.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum OffsetReset {
+    /// At the oldest record.
+    #[serde(alias = "smallest", alias = "beginning")]
+    Earliest,
+    /// After the newest record.
+    #[serde(alias = "largest", alias = "end")]
+    Latest,
+    /// Nowhere: the process exits.
+    #[serde(alias = "error")]
+    None,
+}
+
+/// Which transactional records a consumer receives.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum IsolationLevel {
+    /// All, including those of open and aborted transactions.
+    ReadUncommitted,
+    /// Only those of committed transactions.
+    ReadCommitted,
+}
+
+/// When an application commits offsets manually.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum CommitOrder {
+    /// Before processing the records: at most once.
+    Before,
+    /// After processing the records: at least once.
+    After,
+}

@@ -1,0 +1,321 @@
+//! A consumer's side of the group protocol: joining, heartbeats and offset commits.
+//!
+//! Heartbeats run in the background, but a member rejoins only during a poll. An eager member first
+//! revokes all of its partitions; a cooperative one revokes only those that move.
+
+use std::collections::VecDeque;
+
+use rehearsal_sim::time::{LocalTime, Span};
+
+use super::assignor::withhold_moved;
+use super::{Consumer, ConsumerEvent, Subscription};
+use crate::kafka::api::{Error, Join, Request, Response};
+use crate::kafka::config::Strategy;
+use crate::kafka::network::{Call, Lane};
+use crate::kafka::record::OFFSETS;
+use crate::kafka::{Fx, Offsets, TopicId, TopicPartition};
+
+/// How much longer than the rebalance timeout the Java client waits for a JoinGroup response.
+const JOIN_MARGIN: Span = Span::secs(5);
+
+/// A consumer's identity in one generation of its group.
+#[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
+pub struct GroupMember {
+    pub(in crate::kafka) group: u64,
+    pub(in crate::kafka) id: u64,
+    /// 0 until the member has joined.
+    pub(in crate::kafka) generation: u64,
+}
+
+impl std::fmt::Debug for GroupMember {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "group {} generation {}", self.group, self.generation)
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+enum Phase {
+    #[default]
+    Unsubscribed,
+    /// Waits for a poll to rejoin.
+    Rejoin,
+    /// No longer a member; the next poll drops all partitions.
+    Evicted,
+    Joining,
+    /// Holds the whole group's assignment if this member is the leader.
+    Syncing(Vec<(u64, Vec<TopicPartition>)>),
+    /// Waits for a poll to adopt this assignment.
+    Assigned(Vec<TopicPartition>),
+    Stable,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct Membership {
+    member: GroupMember,
+    phase: Phase,
+    topics: Vec<TopicId>,
+    previous: Vec<TopicPartition>,
+    /// The member rejoins when the cluster no longer has this many partitions.
+    assigned_from: Option<usize>,
+    commits: VecDeque<(GroupMember, Offsets)>,
+    /// When a poll last returned records. An empty poll stands for one that is still blocked.
+    pub(super) busy_since: Option<LocalTime>,
+    last_heartbeat: LocalTime,
+    last_auto_commit: LocalTime,
+    retry_at: LocalTime,
+}
+
+impl Consumer {
+    /// Joins a group at the next poll.
+    pub fn subscribe(&mut self, group: u64, topics: Vec<TopicId>, fx: &mut Fx<'_>) {
+        // Assignors sort by member ID, which Kafka derives from a UUID unless the member is static.
+        let id = if self.is_static() { fx.me().0.into() } else { fx.pick(u64::MAX) };
+        let member = GroupMember { group, id, generation: 0 };
+        self.group = Membership { member, topics, phase: Phase::Rejoin, ..Membership::default() };
+    }
+
+    /// The identity for [`Producer::send_offsets`](crate::kafka::Producer::send_offsets).
+    pub fn member(&self) -> Option<GroupMember> {
+        (self.group.member.generation > 0).then_some(self.group.member)
+    }
+
+    /// Commits offsets for the group. [`ConsumerEvent::Committed`] or `CommitFailed` follows.
+    pub fn commit(&mut self, offsets: Offsets, fx: &mut Fx<'_>) {
+        self.group.commits.push_back((self.group.member, offsets));
+        self.run(fx);
+    }
+
+    fn is_static(&self) -> bool {
+        self.config.group_instance_id.is_some()
+    }
+
+    /// The part of a poll that changes the assignment and commits automatically.
+    pub(super) fn poll_group(&mut self, fx: &mut Fx<'_>) {
+        let is_eager = self.assignor.is_none()
+            && self.config.partition_assignment_strategy != Strategy::CooperativeSticky;
+        match self.group.phase.clone() {
+            Phase::Evicted => {
+                self.release(&[], ConsumerEvent::Lost);
+                self.group.previous.clear();
+                (self.group.member.generation, self.group.phase) = (0, Phase::Joining);
+            }
+            Phase::Rejoin => {
+                self.auto_commit();
+                if !(is_eager && self.release(&[], ConsumerEvent::Revoked)) {
+                    self.group.phase = Phase::Joining;
+                }
+            }
+            Phase::Assigned(partitions) => {
+                self.auto_commit();
+                let has_revoked = self.release(&partitions, ConsumerEvent::Revoked);
+                self.group.phase = if has_revoked { Phase::Rejoin } else { Phase::Stable };
+                let added: Vec<_> = partitions
+                    .iter()
+                    .filter(|id| !self.cursors.contains_key(id))
+                    .copied()
+                    .collect();
+                for partition in &added {
+                    self.cursors.entry(*partition).or_default().needs_committed_offset = true;
+                }
+                self.events.push_back(ConsumerEvent::Assigned(added));
+                self.group.previous = partitions;
+            }
+            Phase::Stable => {
+                let interval = self.config.auto_commit_interval_ms.span();
+                if self.group.commits.is_empty()
+                    && self.network.alarm.every(interval, &mut self.group.last_auto_commit, fx)
+                {
+                    self.auto_commit();
+                }
+            }
+            Phase::Unsubscribed | Phase::Joining | Phase::Syncing(_) => {}
+        }
+        if self.group.phase == Phase::Rejoin {
+            // Wakes the application for the poll that follows its revocation handler.
+            self.network.alarm.is_due(fx.now() + Span::micros(1), fx);
+        }
+    }
+
+    /// Commits the positions, whether or not the application has processed the records.
+    fn auto_commit(&mut self) {
+        let offsets = self.positions();
+        if self.config.enable_auto_commit && !offsets.is_empty() {
+            self.group.commits.push_back((self.group.member, offsets));
+        }
+    }
+
+    /// Gives up all partitions but `kept`, and returns whether there were any.
+    fn release(
+        &mut self,
+        kept: &[TopicPartition],
+        event: fn(Vec<TopicPartition>) -> ConsumerEvent,
+    ) -> bool {
+        let released: Vec<_> =
+            self.cursors.keys().filter(|id| !kept.contains(id)).copied().collect();
+        self.cursors.retain(|id, _| kept.contains(id));
+        let is_any = !released.is_empty();
+        self.events.extend(is_any.then(|| event(released)));
+        is_any
+    }
+
+    /// Stops heartbeats. A static member sends no LeaveGroup and keeps its session.
+    pub(super) fn leave(&mut self, fx: &mut Fx<'_>) {
+        let member = self.group.member;
+        if !matches!(self.group.phase, Phase::Unsubscribed | Phase::Evicted) {
+            self.group.phase = Phase::Evicted;
+            if let Some(to) =
+                self.discovery.coordinator(OFFSETS, member.group).filter(|_| !self.is_static())
+            {
+                self.network.send(
+                    to,
+                    Lane::Coordinator,
+                    Request::LeaveGroup(member),
+                    self.config.request_timeout_ms.span(),
+                    fx,
+                );
+            }
+        }
+    }
+
+    pub(super) fn contact_coordinator(&mut self, fx: &mut Fx<'_>) {
+        let max_poll_interval = self.config.max_poll_interval_ms.span();
+        if self
+            .group
+            .busy_since
+            .is_some_and(|since| self.network.alarm.is_due(since + max_poll_interval, fx))
+        {
+            self.leave(fx);
+        }
+        let count = self.discovery.metadata.partitions.len();
+        if self.group.phase == Phase::Stable
+            && self.group.assigned_from.is_some_and(|old| old != count)
+        {
+            self.group.phase = Phase::Rejoin;
+        }
+        if self.network.is_idle(Lane::Coordinator)
+            && self.network.alarm.is_due(self.group.retry_at, fx)
+            && let Some(to) = self.discovery.coordinator(OFFSETS, self.group.member.group)
+            && let Some(request) = self.next_request(fx)
+        {
+            let timeout = match request {
+                Request::JoinGroup(..) => max_poll_interval + JOIN_MARGIN,
+                _ => self.config.request_timeout_ms.min(self.config.session_timeout_ms).span(),
+            };
+            self.network.send(to, Lane::Coordinator, request, timeout, fx);
+        }
+    }
+
+    fn next_request(&mut self, fx: &mut Fx<'_>) -> Option<Request> {
+        let (group, config) = (&mut self.group, &self.config);
+        let is_member = matches!(group.phase, Phase::Stable | Phase::Rejoin | Phase::Assigned(_))
+            && group.member.generation > 0;
+        if is_member
+            && self.network.alarm.every(
+                config.heartbeat_interval_ms.span(),
+                &mut group.last_heartbeat,
+                fx,
+            )
+        {
+            return Some(Request::Heartbeat(group.member));
+        }
+        let unknown = self.cursors.iter().filter(|(_, cursor)| cursor.needs_committed_offset);
+        let unknown: Vec<_> = unknown.map(|(partition, _)| *partition).collect();
+        match (&group.phase, group.commits.front()) {
+            (Phase::Syncing(assignments), _) => {
+                Some(Request::SyncGroup(group.member, assignments.clone()))
+            }
+            (_, Some((member, offsets))) => Some(Request::OffsetCommit(*member, offsets.clone())),
+            (Phase::Joining, _) => {
+                let join = Join {
+                    subscription: Subscription {
+                        owned: group.previous.clone(),
+                        user_data: self.user_data.clone(),
+                        ..Subscription::new(fx.me(), group.topics.clone())
+                    },
+                    session_timeout: config.session_timeout_ms.span(),
+                    rebalance_timeout: config.max_poll_interval_ms.span(),
+                    is_static: config.group_instance_id.is_some(),
+                };
+                Some(Request::JoinGroup(group.member, join))
+            }
+            _ => (is_member && !unknown.is_empty())
+                .then_some(Request::OffsetFetch(group.member, unknown)),
+        }
+    }
+
+    pub(super) fn on_coordinator_response(
+        &mut self,
+        call: &Call,
+        response: &Response,
+        fx: &mut Fx<'_>,
+    ) {
+        match (&*call.request, response) {
+            (Request::LeaveGroup(_), _) => {}
+            (_, Response::Failed(error)) => self.on_coordinator_error(call, *error, fx),
+            (Request::OffsetCommit(_, offsets), _) => {
+                self.group.commits.pop_front();
+                self.events.push_back(ConsumerEvent::Committed(offsets.clone()));
+            }
+            (Request::OffsetFetch(_, partitions), Response::CommittedOffsets(offsets)) => {
+                for (partition, cursor) in &mut self.cursors {
+                    if cursor.needs_committed_offset && partitions.contains(partition) {
+                        cursor.seek(offsets.get(partition).copied());
+                    }
+                }
+            }
+            (_, Response::Joined { generation, members }) if self.group.phase == Phase::Joining => {
+                self.group.member.generation = *generation;
+                self.group.assigned_from = Some(self.discovery.metadata.partitions.len());
+                self.group.phase = Phase::Syncing(self.assign_group(members));
+            }
+            (_, Response::Assignment(partitions))
+                if matches!(self.group.phase, Phase::Syncing(_)) =>
+            {
+                (self.group.last_heartbeat, self.group.last_auto_commit) = (fx.now(), fx.now());
+                self.group.phase = Phase::Assigned(partitions.clone());
+            }
+            _ => {}
+        }
+    }
+
+    fn on_coordinator_error(&mut self, call: &Call, error: Error, fx: &mut Fx<'_>) {
+        let group = &mut self.group;
+        match (error, &*call.request) {
+            (
+                Error::UnknownMemberId | Error::IllegalGeneration,
+                Request::OffsetCommit(member, _),
+            ) => {
+                fx.count("commits_failed", 1);
+                group.commits.pop_front();
+                self.events.push_back(ConsumerEvent::CommitFailed);
+                if *member == group.member && member.generation > 0 {
+                    group.phase = Phase::Evicted;
+                }
+            }
+            (Error::UnknownMemberId | Error::IllegalGeneration, _) => group.phase = Phase::Evicted,
+            (Error::RebalanceInProgress, _) if group.phase == Phase::Stable => {
+                group.phase = Phase::Rejoin
+            }
+            _ => {
+                group.retry_at = fx.now() + self.discovery.backoff;
+                self.discovery.invalidate(call.to);
+                if let Phase::Syncing(_) = group.phase {
+                    group.phase = Phase::Joining;
+                }
+            }
+        }
+    }
+
+    fn assign_group(&self, members: &[(u64, Subscription)]) -> Vec<(u64, Vec<TopicPartition>)> {
+        let (ids, members): (Vec<_>, Vec<_>) = members.iter().cloned().unzip();
+        let is_wanted =
+            |id: &TopicPartition| members.iter().any(|member| member.topics.contains(&id.topic));
+        let partitions: Vec<_> =
+            self.discovery.metadata.partitions.keys().copied().filter(is_wanted).collect();
+        let shares = match self.assignor.filter(|_| !members.is_empty()) {
+            Some(custom) => withhold_moved(&members, custom(&members, &partitions)),
+            None => self.config.partition_assignment_strategy.assign(&members, &partitions),
+        };
+        ids.into_iter().zip(shares).collect()
+    }
+}

@@ -1,0 +1,118 @@
+//! ISR changes and partition leader election, after Kafka's `PartitionChangeBuilder`.
+
+use rehearsal_sim::protocol::NodeId;
+
+use crate::kafka::api::IsrProposal;
+use crate::kafka::metadata::{Metadata, PartitionState, Registration};
+use crate::kafka::{Config, Fx, TopicPartition};
+
+impl Metadata {
+    /// Removes a broker whose session expired from every ISR.
+    pub(super) fn fence(&mut self, broker: NodeId, config: &Config) {
+        self.brokers[broker.index()].is_fenced = true;
+        self.change_all(config, |state| state.isr.retain(|member| *member != broker));
+    }
+
+    /// Readmits a fenced broker. A new epoch means that it crashed.
+    pub(super) fn unfence(
+        &mut self,
+        broker: NodeId,
+        epoch: u64,
+        may_have_lost_writes: bool,
+        config: &Config,
+    ) {
+        let has_crashed = self.brokers[broker.index()].epoch != epoch;
+        self.brokers[broker.index()] = Registration { epoch, is_fenced: false };
+        self.change_all(config, |state| {
+            if has_crashed {
+                state.elr.retain(|member| *member != broker);
+                // The last replica standing is elected whatever its log has lost.
+                if may_have_lost_writes && state.isr == [broker] {
+                    state.unclean_epoch = state.leader_epoch + 1;
+                }
+            }
+        });
+    }
+
+    pub(super) fn elect_preferred(&mut self, config: &Config) {
+        self.change_all(config, |state| {
+            if state.isr.contains(&state.replicas[0]) {
+                state.leader = Some(state.replicas[0]);
+            }
+        });
+    }
+
+    /// Accepts or rejects a proposal. Both advance the partition epoch, so that a delayed copy of
+    /// the request has no effect.
+    pub(super) fn alter(&mut self, partition: TopicPartition, proposal: &IsrProposal, fx: &Fx<'_>) {
+        if self
+            .partitions
+            .get(&partition)
+            .is_some_and(|state| state.partition_epoch == proposal.partition_epoch)
+        {
+            let is_eligible = proposal
+                .joining
+                .is_none_or(|(broker, epoch)| self.is_isr_eligible(broker, epoch, fx));
+            self.change(partition, fx.config(), &|state| {
+                state.partition_epoch += 1;
+                if is_eligible {
+                    state.isr.clone_from(&proposal.isr);
+                }
+            });
+        }
+    }
+
+    fn change_all(&mut self, config: &Config, edit: impl Fn(&mut PartitionState)) {
+        for partition in self.partitions.keys().copied().collect::<Vec<_>>() {
+            self.change(partition, config, &edit);
+        }
+    }
+
+    /// Applies `edit`, then updates the ELR, the leader and the epochs.
+    fn change(
+        &mut self,
+        partition: TopicPartition,
+        config: &Config,
+        edit: &dyn Fn(&mut PartitionState),
+    ) {
+        let policy = self.policy(partition.topic, config);
+        let old = &self.partitions[&partition];
+        let mut new = old.clone();
+        edit(&mut new);
+        if config.broker.eligible_leader_replicas_enable {
+            // The high watermark stops below the minimum ISR, so those who leave then miss nothing.
+            new.elr.extend(&old.isr);
+            new.elr.retain(|member| new.isr.len() < policy.min_isr && !new.isr.contains(member));
+        } else if new.isr.is_empty() {
+            new.isr.clone_from(&old.isr);
+        }
+        new.leader = elect(&new, &self.brokers, policy.unclean_election);
+        new.leader_epoch += u64::from(new.leader != old.leader);
+        if let Some(leader) = new.leader {
+            new.last_leader = Some(leader);
+            if !new.isr.contains(&leader) {
+                if !new.elr.contains(&leader) {
+                    new.unclean_epoch = new.leader_epoch;
+                    new.elr.clear();
+                }
+                new.isr = vec![leader];
+                new.elr.retain(|member| *member != leader && policy.min_isr > 1);
+            }
+        }
+        if new != *old {
+            new.partition_epoch = old.partition_epoch + 1;
+            self.partitions.insert(partition, new);
+        }
+    }
+}
+
+/// Prefers the current leader, then the ISR, the ELR, the last known leader, and any replica.
+fn elect(state: &PartitionState, brokers: &[Registration], allow_unclean: bool) -> Option<NodeId> {
+    let safe = if state.isr.is_empty() { &state.elr } else { &state.isr };
+    let clean = state.leader.iter().chain(&state.replicas).filter(|broker| safe.contains(broker));
+    clean
+        .chain(state.last_leader.iter().filter(|_| safe.is_empty()))
+        .chain(state.replicas.iter().filter(|_| allow_unclean))
+        .find(|broker| !brokers[broker.index()].is_fenced)
+        .copied()
+}

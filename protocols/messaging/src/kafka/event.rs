@@ -1,0 +1,138 @@
+//! Events for the checks, for traces and for fault triggers.
+
+use std::fmt;
+use std::ops::Range;
+use std::sync::Arc;
+
+use rehearsal_protocols_common::events::consensus;
+use rehearsal_sim::kinds;
+use rehearsal_sim::protocol::Kinds;
+use rehearsal_sim::service::Outcome;
+use rehearsal_sim::time::Span;
+
+use super::broker::Log;
+use super::metadata::Metadata;
+use super::record::{Batch, Extent};
+use super::{Fx, Polled, Record, TopicPartition};
+
+/// An event of a Kafka node.
+#[derive(Clone)]
+pub struct Event(pub(super) Observed);
+
+#[derive(Clone, Debug)]
+pub(super) enum Observed {
+    // Controllers.
+    Raft(consensus::Event),
+    MetadataCommitted(Arc<Metadata>),
+    // Brokers.
+    Elected(ReplicaInfo, Arc<Log>),
+    Appended(TopicPartition, Arc<Batch>),
+    /// A replica's high watermark passed these batches.
+    Committed(ReplicaInfo, Vec<Extent>),
+    Truncated {
+        replica: ReplicaInfo,
+        to: u64,
+        high_watermark: u64,
+    },
+    Expired {
+        partition: TopicPartition,
+        before: u64,
+    },
+    Compacted(Vec<u64>),
+    // The producing application. Numbers are record IDs.
+    ProducerStarted {
+        is_durable: bool,
+        is_idempotent: bool,
+        is_transactional: bool,
+        history_limit: u64,
+    },
+    Created(Range<u64>),
+    AddedToTransaction(Range<u64>),
+    Acknowledged {
+        partition: TopicPartition,
+        offset: Option<u64>,
+        records: Arc<[Record]>,
+    },
+    SendFailed(Vec<u64>),
+    TransactionEnded(Outcome<()>),
+    // The consuming application.
+    ConsumerStarted {
+        may_skip: bool,
+        is_read_committed: bool,
+        deadline: Option<Span>,
+    },
+    Positioned {
+        partition: TopicPartition,
+        offset: u64,
+    },
+    Processed(Polled),
+}
+
+kinds!(Observed {
+    Raft,
+    MetadataCommitted,
+    Elected,
+    Appended,
+    Committed,
+    Truncated,
+    Expired,
+    Compacted,
+    ProducerStarted,
+    Created,
+    AddedToTransaction,
+    Acknowledged,
+    SendFailed,
+    TransactionEnded,
+    ConsumerStarted,
+    Positioned,
+    Processed,
+});
+
+/// A replica's view of its partition.
+#[derive(Clone)]
+pub(super) struct ReplicaInfo {
+    pub(super) partition: TopicPartition,
+    pub(super) name: Arc<str>,
+    pub(super) epoch: u64,
+    pub(super) partition_epoch: u64,
+    pub(super) unclean_epoch: u64,
+    pub(super) is_leader: bool,
+    pub(super) is_compacted: bool,
+}
+
+impl fmt::Debug for ReplicaInfo {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} in epoch {}", self.name, self.epoch)
+    }
+}
+
+pub(super) fn observe(event: Observed, fx: &mut Fx<'_>) {
+    fx.note(Event(event));
+}
+
+impl Kinds for Event {
+    const KINDS: &'static [&'static str] = Observed::KINDS;
+
+    fn kind(&self) -> usize {
+        self.0.kind()
+    }
+}
+
+impl From<consensus::Event> for Event {
+    fn from(event: consensus::Event) -> Self {
+        Event(Observed::Raft(event))
+    }
+}
+
+impl fmt::Debug for Event {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.0 {
+            Observed::Raft(event) => write!(f, "Raft {event:?}"),
+            Observed::Compacted(ids) => write!(f, "Compacted records={}", ids.len()),
+            Observed::Acknowledged { partition, records, .. } => {
+                write!(f, "Acknowledged {partition:?} records={}", records.len())
+            }
+            other => other.fmt(f),
+        }
+    }
+}

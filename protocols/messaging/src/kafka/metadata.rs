@@ -1,0 +1,131 @@
+//! Cluster metadata: the brokers, and each partition's replicas, leader and ISR.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use rehearsal_sim::protocol::NodeId;
+
+use super::config::Policy;
+use super::record::{OFFSETS, TRANSACTIONS};
+use super::{Bug, Config, Fx, Role, TopicId, TopicPartition};
+
+/// One version of the metadata. Only the active controller creates new versions.
+#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) struct Metadata {
+    pub(super) version: u64,
+    pub(super) brokers: Vec<Registration>,
+    pub(super) partitions: BTreeMap<TopicPartition, PartitionState>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) struct Registration {
+    /// Increases with every restart of the broker.
+    pub(super) epoch: u64,
+    /// Whether the broker's session has expired.
+    pub(super) is_fenced: bool,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) struct PartitionState {
+    /// The preferred leader comes first.
+    pub(super) replicas: Vec<NodeId>,
+    pub(super) leader: Option<NodeId>,
+    pub(super) last_leader: Option<NodeId>,
+    pub(super) leader_epoch: u64,
+    /// Increases with every change, so that the controller can reject stale ISR proposals.
+    pub(super) partition_epoch: u64,
+    pub(super) isr: Vec<NodeId>,
+    /// Eligible leader replicas: outside the ISR, but known to have every committed record.
+    pub(super) elr: Vec<NodeId>,
+    /// The latest leader epoch whose leader was allowed to lack committed records, or 0. Only the
+    /// checks read this.
+    pub(super) unclean_epoch: u64,
+}
+
+impl Metadata {
+    /// A run starts with registered brokers and existing topics, led by their preferred replicas.
+    pub(super) fn initial(fx: &Fx<'_>) -> Metadata {
+        let brokers = fx.all(Role::Broker).map(|_| Registration::default()).collect();
+        let mut metadata = Metadata { version: 1, brokers, partitions: BTreeMap::new() };
+        let config = fx.config();
+        for topic in config.topics().map(|(id, _)| id).chain([OFFSETS, TRANSACTIONS]) {
+            metadata.grow(topic, metadata.policy(topic, config).partitions, config);
+        }
+        metadata
+    }
+
+    pub(super) fn policy(&self, topic: TopicId, config: &Config) -> Policy {
+        config.policy(topic, u16::try_from(self.brokers.len()).unwrap_or(u16::MAX))
+    }
+
+    /// Adds partitions until the topic has `count`, or one would have only fenced replicas.
+    pub(super) fn grow(&mut self, topic: TopicId, count: u16, config: &Config) {
+        for number in self.partition_count(topic)..count {
+            let first = usize::from(number) + if topic < OFFSETS { topic.into() } else { 0 };
+            let mut replicas = placement(self.brokers.len(), &config.racks, first);
+            replicas.truncate(self.policy(topic, config).replicas.into());
+            let mut isr = replicas.clone();
+            isr.retain(|broker| !self.brokers[broker.index()].is_fenced);
+            let leader @ Some(_) = isr.first().copied() else { return };
+            let state =
+                PartitionState { replicas, leader, last_leader: leader, isr, ..Default::default() };
+            self.partitions.insert(TopicPartition::new(topic, number), state);
+        }
+    }
+
+    pub(super) fn partition_count(&self, topic: TopicId) -> u16 {
+        let all = TopicPartition::new(topic, 0)..=TopicPartition::new(topic, u16::MAX);
+        self.partitions.range(all).next_back().map_or(0, |(last, _)| last.partition + 1)
+    }
+
+    pub(super) fn leader(&self, partition: TopicPartition) -> Option<NodeId> {
+        self.partitions.get(&partition)?.leader
+    }
+
+    /// The partition of an internal topic whose leader coordinates a group or a transactional ID.
+    pub(super) fn coordinating(&self, topic: TopicId, id: u64) -> TopicPartition {
+        let number = id % u64::from(self.partition_count(topic).max(1));
+        TopicPartition::new(topic, u16::try_from(number).expect("below the partition count"))
+    }
+
+    /// Whether a broker that caught up in `broker_epoch` may join an ISR (KIP-841, KIP-903).
+    pub(super) fn is_isr_eligible(&self, broker: NodeId, broker_epoch: u64, fx: &Fx<'_>) -> bool {
+        let Registration { epoch, is_fenced } = self.brokers[broker.index()];
+        epoch == broker_epoch && rehearsal_sim::mutant!(fx, Bug::FencedJoinsIsr, !is_fenced, true)
+    }
+}
+
+impl fmt::Debug for Metadata {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "version {}", self.version)
+    }
+}
+
+/// Orders the brokers, starting at `first`, so that every prefix spans as many racks as possible.
+fn placement(brokers: usize, racks: &[String], first: usize) -> Vec<NodeId> {
+    let mut remaining: Vec<NodeId> = (0..).map(NodeId).take(brokers).collect();
+    remaining.rotate_left(first % brokers);
+    let mut order: Vec<NodeId> = Vec::new();
+    while !remaining.is_empty() {
+        let mut used = Vec::new();
+        order.extend(remaining.extract_if(.., |broker| {
+            let rack = racks.get(broker.index());
+            let is_new = rack.is_none() || !used.contains(&rack);
+            used.push(rack);
+            is_new
+        }));
+    }
+    order
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn placement_uses_every_rack_before_it_repeats_one() {
+        let racks = ["a", "a", "a", "b", "c"].map(str::to_owned);
+        assert_eq!(placement(5, &racks, 1), [1, 3, 4, 2, 0].map(NodeId));
+        assert_eq!(placement(3, &[], 4), [1, 2, 0].map(NodeId));
+    }
+}

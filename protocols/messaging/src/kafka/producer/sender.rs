@@ -1,0 +1,167 @@
+//! Sends batches to their leaders, and retries or fails them.
+
+use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::time::Span;
+
+use super::accumulator::{Accumulator, Attempt};
+use super::{Producer, ProducerEvent};
+use crate::kafka::api::{Error, PerPartition, Request, Response};
+use crate::kafka::config::Acks;
+use crate::kafka::network::{Call, Lane, MIN_WAIT};
+use crate::kafka::record::{BATCH_HEADER, Batch, Body};
+use crate::kafka::{Fx, ProducerId, Role, TopicPartition};
+
+impl Producer {
+    pub(super) fn send_batches(&mut self, fx: &mut Fx<'_>) {
+        let limit = self.config.max_in_flight_requests_per_connection as usize;
+        for broker in fx.all(Role::Broker) {
+            while self.buffered > 0
+                && self.network.load(broker) < limit
+                && let Some(ready) = self.ready_batches(broker, fx)
+            {
+                self.produce(broker, &ready, fx);
+            }
+        }
+    }
+
+    /// One batch per partition of a broker, once any of them is full or has lingered.
+    fn ready_batches(&mut self, broker: NodeId, fx: &mut Fx<'_>) -> Option<PerPartition<usize>> {
+        let (mut ready, mut is_due) = (Vec::new(), false);
+        let alarm = &mut self.network.alarm;
+        for (&partition, queue) in &self.partitions {
+            if let Some(index) = queue.next(broker, &self.config)
+                && self.discovery.leader(partition) == Some(broker)
+                && self.transaction.as_ref().is_none_or(|open| open.added.contains(&partition))
+                && queue.sealed.get(index).is_none_or(|batch| alarm.is_due(batch.retry_at, fx))
+            {
+                is_due |= index < queue.sealed.len()
+                    || alarm.is_due(queue.opened + self.config.linger_ms.span(), fx);
+                ready.push((partition, index));
+            }
+        }
+        is_due.then_some(ready)
+    }
+
+    fn produce(&mut self, broker: NodeId, ready: &PerPartition<usize>, fx: &mut Fx<'_>) {
+        let transactional_id = self.transaction.as_ref().map(|transaction| transaction.id);
+        let (id, mut batches) = (self.id, Vec::new());
+        for &(partition, index) in ready {
+            let queue = self.queue(partition);
+            if index == queue.sealed.len() {
+                queue.seal();
+            }
+            if let Some(id) = id.filter(|id| id.epoch > queue.epoch) {
+                queue.start_epoch(id.epoch);
+            }
+            let pending = &mut queue.sealed[index];
+            let count = pending.records.len() as u64;
+            if id.is_some() && pending.sequence.is_none() {
+                pending.sequence = Some(queue.next_sequence);
+                queue.next_sequence += count;
+            }
+            let batch = Batch {
+                bytes: BATCH_HEADER + count * fx.config().record_size,
+                producer: id.map(|id| ProducerId { epoch: queue.epoch, ..id }),
+                sequence: pending.sequence,
+                is_transactional: transactional_id.is_some(),
+                ..Batch::new(Body::Records(pending.records.clone()))
+            };
+            batches.push((partition, batch));
+        }
+        fx.count("batches_sent", batches.len() as u64);
+        let (acks, timeout) = (self.config.acks, self.config.request_timeout_ms.span());
+        let request = Request::Produce { acks, timeout, transactional_id, batches };
+        let header = self.network.send(broker, Lane::Data, request, timeout, fx);
+        for &(partition, index) in ready {
+            self.queue(partition).sealed[index].in_flight =
+                Some(Attempt { broker, header, was_oldest: index == 0 });
+            if acks == Acks::None {
+                self.complete(partition, index, Ok(None));
+            }
+        }
+    }
+
+    pub(super) fn on_produced(
+        &mut self,
+        call: &Call,
+        batches: &PerPartition<Batch>,
+        response: &Response,
+        fx: &mut Fx<'_>,
+    ) {
+        for (position, &(partition, _)) in batches.iter().enumerate() {
+            // A batch that expired in the meantime is gone.
+            let mut attempts = self.queue(partition).sealed.iter().map(|batch| batch.in_flight);
+            let Some(index) =
+                attempts.position(|sent| sent.is_some_and(|sent| sent.header == call.header))
+            else {
+                continue;
+            };
+            match response.produced(position) {
+                Ok(offset) => self.complete(partition, index, Ok(Some(offset))),
+                Err(error) => {
+                    self.discovery.invalidate(call.to);
+                    self.retry(partition, index, error, fx);
+                }
+            }
+        }
+    }
+
+    fn retry(&mut self, partition: TopicPartition, index: usize, error: Error, fx: &mut Fx<'_>) {
+        let queue = self.partitions.entry(partition).or_default();
+        let batch = &mut queue.sealed[index];
+        // If no earlier batch can fill the gap, it expired or the broker lost it.
+        let has_gap = batch.in_flight.take().is_some_and(|sent| sent.was_oldest)
+            && error == Error::OutOfOrderSequence;
+        let is_refused =
+            matches!(error, Error::NotEnoughReplicas | Error::NotEnoughReplicasAfterAppend);
+        fx.count("not_enough_replicas", is_refused.into());
+        if batch.failures >= self.config.retries
+            || matches!(error, Error::ProducerFenced | Error::InvalidTxnState)
+            || (has_gap && self.transaction.is_some())
+        {
+            return self.complete(partition, index, Err(error));
+        }
+        fx.count("produce_retries", 1);
+        let doubled = Span(self.discovery.backoff.0.saturating_mul(1 << batch.failures.min(20)));
+        batch.retry_at =
+            fx.now() + doubled.min(self.config.retry_backoff_max_ms.span()).max(MIN_WAIT);
+        batch.failures += 1;
+        if has_gap {
+            queue.start_epoch(queue.epoch + 1);
+        }
+    }
+
+    /// Fails the batches that are older than `delivery.timeout.ms`.
+    pub(super) fn expire_batches(&mut self, fx: &mut Fx<'_>) {
+        let timeout = self.config.delivery_timeout_ms.span();
+        while let Some((&partition, queue)) = self.partitions.iter_mut().find(|(_, queue)| {
+            queue.oldest().is_some_and(|created| self.network.alarm.is_due(created + timeout, fx))
+        }) {
+            if queue.sealed.is_empty() {
+                queue.seal();
+            }
+            self.complete(partition, 0, Err(Error::RequestTimedOut));
+        }
+    }
+
+    fn complete(
+        &mut self,
+        partition: TopicPartition,
+        index: usize,
+        result: Result<Option<u64>, Error>,
+    ) {
+        let records = self.queue(partition).sealed.remove(index).expect("a sealed batch").records;
+        self.buffered -= records.len() as u64;
+        if let Some(transaction) = &mut self.transaction {
+            transaction.has_failed_batch |= result.is_err();
+        }
+        self.events.push_back(match result {
+            Ok(offset) => ProducerEvent::Acked { partition, offset, records },
+            Err(_) => ProducerEvent::Failed { partition, records },
+        });
+    }
+
+    fn queue(&mut self, partition: TopicPartition) -> &mut Accumulator {
+        self.partitions.entry(partition).or_default()
+    }
+}
