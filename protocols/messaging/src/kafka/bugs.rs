@@ -116,7 +116,7 @@ const INFO: [BugInfo; Bug::ALL.len()] = [
         sentence: "transaction version 2 keeps the producer epoch at EndTxn",
         source: "KIP-890; KAFKA-17754",
         property: "no_log_anomalies",
-        hunt: None,
+        hunt: Some("kafka/swarm-transactions"),
     },
     BugInfo {
         slug: "truncates-below-high-watermark",
@@ -132,7 +132,7 @@ const INFO: [BugInfo; Bug::ALL.len()] = [
         sentence: "a broker keeps appending after a failed disk write",
         source: "KAFKA-10778",
         property: "committed_survives",
-        hunt: None,
+        hunt: Some("kafka/swarm-disks"),
     },
     BugInfo {
         slug: "acks-before-replication",

@@ -70,7 +70,7 @@ impl protocol::Message for Message {
         match &self.0 {
             Frame::Raft(message) => message.digest(digest),
             Frame::Request(header, _) | Frame::Response(header, _) => {
-                digest.word(header.correlation_id)
+                digest.word(header.correlation_id);
             }
             Frame::Synced => {}
         }

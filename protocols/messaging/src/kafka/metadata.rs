@@ -23,6 +23,8 @@ pub(super) struct Registration {
     pub(super) epoch: u64,
     /// Whether the broker's session has expired.
     pub(super) is_fenced: bool,
+    /// Whether its last crash may have lost acknowledged writes. This only sets `unclean_epoch`.
+    pub(super) may_have_lost_writes: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -90,7 +92,7 @@ impl Metadata {
 
     /// Whether a broker that caught up in `broker_epoch` may join an ISR (KIP-841, KIP-903).
     pub(super) fn is_isr_eligible(&self, broker: NodeId, broker_epoch: u64, fx: &Fx<'_>) -> bool {
-        let Registration { epoch, is_fenced } = self.brokers[broker.index()];
+        let Registration { epoch, is_fenced, .. } = self.brokers[broker.index()];
         epoch == broker_epoch && rehearsal_sim::mutant!(fx, Bug::FencedJoinsIsr, !is_fenced, true)
     }
 }

@@ -12,6 +12,7 @@ pub(super) const ALL: &[&str] = &[
     "records_failed",
     "records_aborted",
     "records_compacted",
+    "records_blocked",
     "records_lost",
     "records_lost_by_broker",
     "records_lost_by_retention",
@@ -88,6 +89,7 @@ pub(super) fn assess(config: &Config, run: &mut Assessment) {
         ("records_duplicated_by_consumer", "records reprocessed by consumers"),
         ("records_reordered", "records out of key order"),
         ("aborted_reads", "aborted records processed"),
+        ("records_blocked", "records behind an open transaction after an unclean election"),
         ("records_late", "late records"),
     ] {
         run.warn_of(metric, text);

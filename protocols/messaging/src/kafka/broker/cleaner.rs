@@ -9,7 +9,7 @@ use super::Broker;
 use super::log::{Change, Log};
 use crate::kafka::config::{CleanupPolicy, Policy};
 use crate::kafka::event::{Observed, observe};
-use crate::kafka::record::{BATCH_HEADER, Batch, Body};
+use crate::kafka::record::{BATCH_HEADER, Body};
 use crate::kafka::{Fx, TopicPartition};
 
 impl Broker {
@@ -106,7 +106,7 @@ fn compact(log: &mut Log, horizon: LocalTime) -> Vec<u64> {
 mod tests {
     use super::*;
     use crate::kafka::Record;
-    use crate::kafka::record::Extent;
+    use crate::kafka::record::{Batch, Extent};
 
     #[test]
     fn compaction_keeps_offsets_and_the_latest_committed_record_of_each_key() {

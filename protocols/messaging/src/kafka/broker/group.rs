@@ -69,12 +69,11 @@ impl Group {
         join: &Join,
         fx: &Fx<'_>,
     ) -> Result<(), Error> {
+        let is_settled = self.is_settled();
         match self.members.get_mut(&sender.id) {
             None if sender.generation > 0 => return Err(Error::UnknownMemberId),
             // A restarted static member gets its partitions back without a rebalance (KIP-345).
-            Some(member)
-                if join.is_static && sender.generation == 0 && self.phase == Phase::Stable =>
-            {
+            Some(member) if join.is_static && sender.generation == 0 && is_settled => {
                 member.last_seen = fx.now();
                 self.outbox.push((
                     header,
@@ -99,6 +98,13 @@ impl Group {
         self.rebalance(fx.now());
         self.park(sender.id, header);
         Ok(())
+    }
+
+    /// Whether the group is stable, and no partition waits for a second cooperative round.
+    fn is_settled(&self) -> bool {
+        let mut owned = self.members.values().flat_map(|member| &member.join.subscription.owned);
+        self.phase == Phase::Stable
+            && owned.all(|id| self.members.values().any(|member| member.assignment.contains(id)))
     }
 
     pub(super) fn sync(

@@ -62,7 +62,7 @@ impl Journal {
                     log.high_watermark = log.end().min(*high_watermark);
                 }
                 JournalEntry::Snapshot(partition, log) => {
-                    _ = logs.insert(*partition, (**log).clone())
+                    _ = logs.insert(*partition, (**log).clone());
                 }
                 JournalEntry::Damaged => journal.was_damaged = true,
             }

@@ -91,7 +91,7 @@ impl Broker {
     pub(super) fn step(&mut self, input: Input<Kafka>, fx: &mut Fx<'_>) {
         match input {
             Input::Message { body: Message(Frame::Request(header, request)), .. } => {
-                self.sockets.push(header, request)
+                self.sockets.push(header, request);
             }
             Input::Message { body: Message(Frame::Synced), .. } => {
                 self.journal.is_syncing = false;
@@ -130,7 +130,7 @@ impl Broker {
                 match &*call.request {
                     Request::Fetch(fetch) => self.on_fetched(fetch, &response, fx),
                     Request::WriteTxnMarkers { id, markers } => {
-                        self.on_markers_written(*id, call.header, markers, &response, fx)
+                        self.on_markers_written(*id, call.header, markers, &response, fx);
                     }
                     _ => self.on_verified(call.header, &response, fx),
                 }
@@ -169,11 +169,11 @@ impl Broker {
     fn handle(&mut self, header: Header, request: &Request, fx: &mut Fx<'_>) {
         match request {
             Request::Metadata => {
-                self.sockets.respond(header, Response::Cluster(self.metadata.clone()), fx)
+                self.sockets.respond(header, Response::Cluster(self.metadata.clone()), fx);
             }
             Request::Fetch(fetch) => self.on_fetch(header, fetch, fx),
             Request::Produce { acks, timeout, batches, .. } => {
-                self.on_produce(header, batches, *acks, *timeout, fx)
+                self.on_produce(header, batches, *acks, *timeout, fx);
             }
             Request::WriteTxnMarkers { markers, .. } => {
                 let timeout = fx.config().broker.replica_socket_timeout_ms.span();
@@ -186,7 +186,7 @@ impl Broker {
             | Request::OffsetFetch(member, _)
             | Request::OffsetCommit(member, _)
             | Request::TxnOffsetCommit { member, .. } => {
-                self.on_group_request(header, *member, request, fx)
+                self.on_group_request(header, *member, request, fx);
             }
             Request::InitProducerId { id, .. }
             | Request::AddPartitionsToTxn { id, .. }

@@ -29,6 +29,8 @@ enum Place {
     Network,
     Expired,
     Behind,
+    /// After an open transaction whose marker or coordinator state an unclean election may have lost.
+    Blocked,
     Ahead,
 }
 
@@ -45,18 +47,22 @@ fn locate(ledger: &Ledger, end: SimTime) -> (Vec<Place>, Span) {
         places[index(*id)] = Place::Network;
     }
     for partition in ledger.partitions.values() {
+        let hanging =
+            partition.first_unstable().filter(|_| ledger.waived.all && !ledger.waived.isolation);
         for stored in partition.stored.iter().filter(|stored| stored.survives) {
             for (offset, id) in (stored.extent.start..).zip(stored.ids.iter().copied().map(index)) {
                 let place = match offset {
                     _ if offset < partition.log_start => Place::Expired,
                     _ if offset < partition.consumed => Place::Behind,
+                    _ if hanging.is_some_and(|first| offset >= first) => Place::Blocked,
                     _ => Place::Ahead,
                 };
                 places[id] = places[id].max(place);
-                if place == Place::Ahead
-                    && outcome(&ledger.entries[id], place) == "records_in_broker"
-                    && let Some(last) = partition.last_processed
+                if place >= Place::Blocked
+                    && outcome(&ledger.entries[id], Place::Ahead) == "records_in_broker"
+                    && ledger.has_consumers
                 {
+                    let last = partition.last_processed.unwrap_or_default();
                     stall = stall
                         .max(Span(end.0.saturating_sub(last.max(ledger.entries[id].created).0)));
                 }
@@ -77,6 +83,7 @@ fn outcome(entry: &Entry, place: Place) -> &'static str {
         _ if entry.is_compacted => "records_compacted",
         (_, Place::Expired) => "records_lost_by_retention",
         (_, Place::Behind) => "records_lost_by_consumer",
+        (_, Place::Blocked) => "records_blocked",
         (_, Place::Ahead) => "records_in_broker",
     }
 }

@@ -61,6 +61,8 @@ pub(super) struct Entry {
 pub(super) struct Stored {
     pub(super) extent: Extent,
     pub(super) ids: Vec<u64>,
+    /// The producer ID, if the batch is transactional or a marker. A marker has no records.
+    pub(super) transaction: Option<u64>,
     /// Whether the latest leader has it, or had it before retention.
     pub(super) survives: bool,
 }
@@ -73,6 +75,21 @@ pub(super) struct Partition {
     pub(super) consumed: u64,
     pub(super) last_processed: Option<SimTime>,
     leader_epoch: u64,
+}
+
+impl Partition {
+    /// The first offset of a transaction without a marker.
+    pub(super) fn first_unstable(&self) -> Option<u64> {
+        let mut open = BTreeMap::new();
+        for stored in self.stored.iter().filter(|stored| stored.survives) {
+            match stored.transaction {
+                Some(producer) if stored.ids.is_empty() => _ = open.remove(&producer),
+                Some(producer) => _ = open.entry(producer).or_insert(stored.extent.start),
+                None => {}
+            }
+        }
+        open.into_values().min()
+    }
 }
 
 /// The guarantees that some client's settings, or an event, have waived.
@@ -101,6 +118,7 @@ pub(super) struct Ledger {
     pub(super) duplicated_by_consumer: u64,
     pub(super) reordered: u64,
     pub(super) late: u64,
+    pub(super) has_consumers: bool,
     pub(super) longest_stall: Span,
     /// By topic and key.
     pub(super) keys: BTreeMap<u16, Vec<KeyHistory>>,
@@ -143,7 +161,7 @@ impl Ghost<Event> for Ledger {
                 self.entries[index(*start)..index(*end)].fill(entry);
             }
             Observed::AddedToTransaction(ids) => {
-                self.open.entry(note.node).or_default().extend(ids.clone())
+                self.open.entry(note.node).or_default().extend(ids.clone());
             }
             Observed::Acknowledged { records, offset, .. }
                 if !self.open.contains_key(&note.node) =>
@@ -158,10 +176,10 @@ impl Ghost<Event> for Ledger {
             Observed::ConsumerStarted { may_skip, is_read_committed, deadline } => {
                 self.waived.completeness |= may_skip;
                 self.waived.isolation |= !is_read_committed;
-                self.deadline = *deadline;
+                (self.deadline, self.has_consumers) = (*deadline, true);
             }
             Observed::Positioned { partition, offset } => {
-                self.partition(*partition).consumed = *offset
+                self.partition(*partition).consumed = *offset;
             }
             Observed::Processed(polled) => self.process(polled, note.at),
             other => self.read_broker_event(other),
@@ -178,6 +196,10 @@ impl Ledger {
                 partition.stored.push(Stored {
                     extent,
                     ids,
+                    transaction: batch
+                        .producer
+                        .filter(|_| batch.is_transactional || batch.sequence.is_none())
+                        .map(|p| p.id),
                     survives: extent.epoch >= partition.leader_epoch,
                 });
             }

@@ -17,7 +17,10 @@ pub const COMMITTED_SURVIVES: Invariant<Event> = Invariant {
     sentence: "a cleanly elected leader has every committed record",
     citation: "Kafka's design documentation, Replication; KIP-101",
     new: |cluster| {
-        let is_clean = |event: &Event| matches!(&event.0, Observed::Elected(at, _) if at.epoch > at.unclean_epoch);
+        let is_clean = |event: &Event| match &event.0 {
+            Observed::Elected(replica, _) => replica.epoch > replica.unclean_epoch,
+            _ => false,
+        };
         Watch::boxed(cluster, "clean elections", is_clean)
     },
 };
@@ -87,7 +90,7 @@ impl Ghost<Event> for Histories {
                             Commit { extent, node: note.node, epoch: replica.epoch },
                         ),
                         Some(commit) if commit.extent != extent => {
-                            self.contradicted = Some(*commit)
+                            self.contradicted = Some(*commit);
                         }
                         Some(_) => {}
                     }
@@ -193,6 +196,11 @@ fn isr_is_unfenced(
     cluster: &ClusterState<'_, Kafka>,
 ) -> Checked {
     let Observed::MetadataCommitted(metadata) = &note.event.0 else { return Checked::Skipped };
+    if !metadata.brokers.iter().any(|broker| broker.is_fenced)
+        || metadata.partitions.values().all(|state| state.leader.is_none())
+    {
+        return Checked::Skipped;
+    }
     for (partition, state) in metadata.partitions.iter().filter(|(_, state)| state.leader.is_some())
     {
         if let Some(broker) = state.isr.iter().find(|id| metadata.brokers[id.index()].is_fenced) {

@@ -2,6 +2,7 @@
 
 use rehearsal_sim::time::Span;
 
+use super::values::positive;
 use super::{
     Acks, CommitOrder, IsolationLevel, Millis, OffsetReset, Partitioner, Strategy, unmodelled,
 };
@@ -19,19 +20,26 @@ settings! {
         /// Maximum bytes per batch. Default 16384.
         "batch.size" batch_size: u64 = 16_384,
         /// Time that a batch waits for more records. Default 0.
+        #[schemars(extend("x-range" = "within the delivery timeout"))]
         "linger.ms" linger_ms: Millis = Millis(0),
         /// Bytes of unacknowledged records above which a send fails. Default 33554432.
         "buffer.memory" buffer_memory: u64 = 33_554_432,
         /// Maximum unanswered requests per broker. Default 5.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
+        #[schemars(extend("x-range" = "1 or more; at most 5 with idempotence"))]
         "max.in.flight.requests.per.connection" max_in_flight_requests_per_connection: u32 = 5,
         /// Maximum retries of a batch. Default 2147483647.
         "retries" retries: u32 = 2_147_483_647,
         /// Time after which a batch is no longer retried. Default 120000.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
+        #[schemars(extend("x-range" = "at least the linger plus the request timeout"))]
         "delivery.timeout.ms" delivery_timeout_ms: Millis = Millis(120_000),
         /// Time until a request fails and its connection is closed. Default 30000.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
+        #[schemars(extend("x-range" = "within the delivery timeout"))]
         "request.timeout.ms" request_timeout_ms: Millis = Millis(30_000),
         /// Pause after a failed request. Default 100.
         "retry.backoff.ms" retry_backoff_ms: Millis = Millis(100),
@@ -47,6 +55,7 @@ settings! {
         "transactional.id" transactional_id: Option<String> = None,
         /// Age at which the coordinator aborts a transaction. Default 60000.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
         "transaction.timeout.ms" transaction_timeout_ms: Millis = Millis(60_000),
     }
 }
@@ -68,15 +77,21 @@ settings! {
         "partition.assignment.strategy" partition_assignment_strategy: Strategy = Strategy::Range,
         /// Time without a heartbeat until the coordinator removes a member. Default 45000.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
+        #[schemars(extend("x-range" = "above the heartbeat interval"))]
         "session.timeout.ms" session_timeout_ms: Millis = Millis(45_000),
         /// Interval between heartbeats. Default 3000.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
+        #[schemars(extend("x-range" = "below the session timeout"))]
         "heartbeat.interval.ms" heartbeat_interval_ms: Millis = Millis(3000),
         /// Time without a poll until a member leaves its group. Default 300000.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
         "max.poll.interval.ms" max_poll_interval_ms: Millis = Millis(300_000),
         /// Maximum records per poll. Default 500.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
         "max.poll.records" max_poll_records: u32 = 500,
         /// Whether a poll commits the offsets of earlier polls. Default true.
         "enable.auto.commit" enable_auto_commit: bool = true,
@@ -94,6 +109,7 @@ settings! {
         "max.partition.fetch.bytes" max_partition_fetch_bytes: u64 = 1_048_576,
         /// Time until a request fails and its connection is closed. Default 30000.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
         "request.timeout.ms" request_timeout_ms: Millis = Millis(30_000),
         /// Pause after a failed request. Default 100.
         "retry.backoff.ms" retry_backoff_ms: Millis = Millis(100),
@@ -107,11 +123,13 @@ settings! {
     SourceConfig {
         /// Records sent for each call of the workload, with consecutive keys. Default 1.
         #[schemars(range(min = 1, max = 10_000))]
+        #[serde(deserialize_with = "positive")]
         "records_per_call" records_per_call: u32 = 1,
         /// Time from the start of a transaction to its commit. Default 100ms.
         "commit_interval" commit_interval: Span = Span::millis(100),
         /// Aborts every nth transaction. Default: none.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
         "abort_every" abort_every: Option<u64> = None,
     }
 }

@@ -2,6 +2,7 @@
 
 use rehearsal_sim::time::Span;
 
+use super::values::positive;
 use super::{CleanupPolicy, Millis, unmodelled};
 
 settings! {
@@ -10,13 +11,17 @@ settings! {
     BrokerConfig {
         /// Partitions of a topic that does not set its own number. Default 1.
         #[schemars(range(min = 1, max = 1000))]
+        #[serde(deserialize_with = "positive")]
         "num.partitions" num_partitions: u16 = 1,
         /// Replicas of a topic that does not set its own number. Default 1.
         #[schemars(range(min = 1, max = 100))]
+        #[serde(deserialize_with = "positive")]
+        #[schemars(extend("x-range" = "1 to the number of brokers"))]
         "default.replication.factor" default_replication_factor: u16 = 1,
         /// The smallest ISR that accepts writes with `acks = "all"` and advances the high
         /// watermark. Default 1.
         #[schemars(range(min = 1, max = 100))]
+        #[serde(deserialize_with = "positive")]
         "min.insync.replicas" min_insync_replicas: u16 = 1,
         /// Whether a replica outside the ISR may become leader. Default false.
         "unclean.leader.election.enable" unclean_leader_election_enable: bool = false,
@@ -27,14 +32,19 @@ settings! {
         "auto.leader.rebalance.enable" auto_leader_rebalance_enable: bool = true,
         /// Interval between those preferred leader elections. Default 300.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
         "leader.imbalance.check.interval.seconds"
         leader_imbalance_check_interval_seconds: u32 = 300,
         /// A follower that has not caught up for this long leaves the ISR. The leader checks twice
         /// per interval. Default 30000.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
+        #[schemars(extend("x-range" = "at least the fetch wait"))]
         "replica.lag.time.max.ms" replica_lag_time_max_ms: Millis = Millis(30_000),
         /// The longest wait of a follower's fetch for records. Default 500.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
+        #[schemars(extend("x-range" = "1 to the lag limit and the socket timeout"))]
         "replica.fetch.wait.max.ms" replica_fetch_wait_max_ms: Millis = Millis(500),
         /// A follower's pause after a failed fetch. Default 1000.
         "replica.fetch.backoff.ms" replica_fetch_backoff_ms: Millis = Millis(1000),
@@ -42,28 +52,38 @@ settings! {
         "replica.fetch.max.bytes" replica_fetch_max_bytes: u64 = 1_048_576,
         /// Timeout of requests between brokers. Default 30000.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
+        #[schemars(extend("x-range" = "at least the fetch wait"))]
         "replica.socket.timeout.ms" replica_socket_timeout_ms: Millis = Millis(30_000),
         /// Interval between a broker's heartbeats to the controller. Default 2000.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
+        #[schemars(extend("x-range" = "below the session timeout"))]
         "broker.heartbeat.interval.ms" broker_heartbeat_interval_ms: Millis = Millis(2000),
         /// Time without a heartbeat until the controller fences a broker. Default 9000.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
+        #[schemars(extend("x-range" = "above the heartbeat interval"))]
         "broker.session.timeout.ms" broker_session_timeout_ms: Millis = Millis(9000),
         /// Time without an active controller before an election. Default 2000.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
         "controller.quorum.fetch.timeout.ms"
         controller_quorum_fetch_timeout_ms: Millis = Millis(2000),
         /// The longest random delay added to that time. Default 1000.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
         "controller.quorum.election.timeout.ms"
         controller_quorum_election_timeout_ms: Millis = Millis(1000),
         /// Timeout of requests to a controller. Default 2000.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
         "controller.quorum.request.timeout.ms"
         controller_quorum_request_timeout_ms: Millis = Millis(2000),
         /// Records after which a broker syncs its logs; 1 syncs before every acknowledgement.
         /// Default: never.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
         "log.flush.interval.messages" log_flush_interval_messages: Option<u64> = None,
         /// Time after which a broker flushes its logs. Default: never.
         "log.flush.interval.ms" log_flush_interval_ms: Option<Millis> = None,
@@ -79,9 +99,11 @@ settings! {
         "log.retention.bytes" log_retention_bytes: i64 = -1,
         /// Interval between retention checks. Default 300000.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
         "log.retention.check.interval.ms" log_retention_check_interval_ms: Millis = Millis(300_000),
         /// Interval between compactions. Default 15000.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
         "log.cleaner.backoff.ms" log_cleaner_backoff_ms: Millis = Millis(15_000),
         /// Time for which compaction keeps transaction markers. Default 86400000.
         "log.cleaner.delete.retention.ms"
@@ -90,28 +112,36 @@ settings! {
         "group.initial.rebalance.delay.ms" group_initial_rebalance_delay_ms: Millis = Millis(3000),
         /// Partitions of `__consumer_offsets`; at most one per broker is simulated. Default 50.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
         "offsets.topic.num.partitions" offsets_topic_num_partitions: u16 = 50,
         /// Replicas of `__consumer_offsets`, limited to the number of brokers. Default 3.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
         "offsets.topic.replication.factor" offsets_topic_replication_factor: u16 = 3,
         /// The longest wait of a coordinator for its writes to replicate. Default 5000.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
         "offsets.commit.timeout.ms" offsets_commit_timeout_ms: Millis = Millis(5000),
         /// Partitions of `__transaction_state`; at most one per broker is simulated. Default 50.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
         "transaction.state.log.num.partitions" transaction_state_log_num_partitions: u16 = 50,
         /// Replicas of `__transaction_state`, limited to the number of brokers. Default 3.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
         "transaction.state.log.replication.factor"
         transaction_state_log_replication_factor: u16 = 3,
         /// `min.insync.replicas` of `__transaction_state`. Default 2.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
         "transaction.state.log.min.isr" transaction_state_log_min_isr: u16 = 2,
         /// The largest permitted `transaction.timeout.ms`. Default 900000.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
         "transaction.max.timeout.ms" transaction_max_timeout_ms: Millis = Millis(900_000),
         /// Interval between checks for expired transactions. Default 10000.
         #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
         "transaction.abort.timed.out.transaction.cleanup.interval.ms"
         transaction_abort_timed_out_transaction_cleanup_interval_ms: Millis = Millis(10_000),
         /// Whether a leader asks the coordinator before it opens a transaction in a partition
@@ -141,12 +171,15 @@ settings! {
         "name" name: String = "events".to_owned(),
         /// Number of partitions. Default: `num.partitions`.
         #[schemars(range(min = 1, max = 1000))]
+        #[serde(deserialize_with = "positive")]
         "partitions" partitions: Option<u16> = None,
         /// Number of replicas. Default: `default.replication.factor`.
         #[schemars(range(min = 1, max = 100))]
+        #[serde(deserialize_with = "positive")]
         "replication.factor" replication_factor: Option<u16> = None,
         /// The smallest ISR that accepts writes. Default: the broker's setting.
         #[schemars(range(min = 1, max = 100))]
+        #[serde(deserialize_with = "positive")]
         "min.insync.replicas" min_insync_replicas: Option<u16> = None,
         /// Whether a replica outside the ISR may become leader. Default: the broker's setting.
         "unclean.leader.election.enable" unclean_leader_election_enable: Option<bool> = None,

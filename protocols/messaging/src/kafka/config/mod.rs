@@ -40,6 +40,7 @@ pub use values::{
     Acks, CleanupPolicy, CommitOrder, IsolationLevel, Millis, OffsetReset, Partitioner, Strategy,
 };
 
+use self::values::positive;
 use super::record::{OFFSETS, TRANSACTIONS, TopicId, TopicPartition};
 
 settings! {
@@ -61,6 +62,7 @@ settings! {
         "sink" sink: SinkConfig = SinkConfig::default(),
         /// Size of a record in bytes. Default 100.
         #[schemars(range(min = 1, max = 1_048_576))]
+        #[serde(deserialize_with = "positive")]
         "record_size" record_size: u64 = 100,
         /// Time until the operating system writes a broker's page cache to disk. A crash loses
         /// the cache; "0s" approximates a process crash on a host that stays up. Default 30s
@@ -160,12 +162,22 @@ pub(super) struct Policy {
 
 impl protocol::Config for Config {
     const STARTER: Option<&'static str> = Some(
-        "[kafka]\n\
-         broker.num.partitions = 3\n\
-         broker.default.replication.factor = 3\n\
-         broker.min.insync.replicas = 2\n\
-         producer.acks = \"all\"\n\
-         consumer.auto.offset.reset = \"earliest\"\n",
+        r#"
+[kafka.broker]
+num.partitions = 3
+default.replication.factor = 3
+min.insync.replicas = 2
+broker.session.timeout.ms = 3000   # the default, 9000, stalls writes for 7 to 9 s
+
+[kafka.producer]
+acks = "all"
+
+[kafka.consumer]
+auto.offset.reset = "earliest"
+
+[[expect]]
+metric.records_lost = { max = 0 }
+"#,
     );
 
     fn review(&self, _: Span) -> Vec<Remark> {

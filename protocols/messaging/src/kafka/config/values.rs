@@ -22,6 +22,29 @@ impl Millis {
     }
 }
 
+/// A number, or an optional one, for [`positive`].
+pub(super) trait Number: PartialEq {
+    const ZERO: Self;
+}
+
+macro_rules! numbers {
+    ($($type:ty = $zero:expr),*) => {
+        $(impl Number for $type {
+            const ZERO: Self = $zero;
+        })*
+    };
+}
+
+numbers!(u16 = 0, u32 = 0, u64 = 0, Millis = Millis(0), Option<u16> = Some(0), Option<u64> = Some(0));
+
+/// Rejects zero. The scenario loader enforces only the schema's upper bounds.
+pub(super) fn positive<'de, D: Deserializer<'de>, T: Number + Deserialize<'de>>(
+    deserializer: D,
+) -> Result<T, D::Error> {
+    let value = T::deserialize(deserializer)?;
+    if value == T::ZERO { Err(D::Error::custom("the value must be at least 1")) } else { Ok(value) }
+}
+
 /// The replicas that must have a record before it is acknowledged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize)]
 #[non_exhaustive]

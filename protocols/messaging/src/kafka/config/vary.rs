@@ -13,7 +13,7 @@ pub(super) fn settings(mut config: Config, rng: &mut Stream) -> Config {
     use Strategy::{CooperativeSticky, Range, RoundRobin, Sticky};
     let Config { broker, producer, consumer, source, sink, writeback, .. } = &mut config;
     *writeback = Span::millis(pick(rng, &[0, 300, 30_000]));
-    broker.log_flush_interval_messages = pick(rng, &[None, Some(1)]);
+    broker.log_flush_interval_messages = pick(rng, &[None, Some(1), Some(1), Some(1)]);
     broker.min_insync_replicas = pick(rng, &[1, 2]).min(broker.default_replication_factor);
     broker.eligible_leader_replicas_enable = rng.below(2) == 0;
     broker.unclean_leader_election_enable = rng.below(8) == 0;

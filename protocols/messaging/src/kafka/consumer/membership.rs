@@ -294,7 +294,7 @@ impl Consumer {
             }
             (Error::UnknownMemberId | Error::IllegalGeneration, _) => group.phase = Phase::Evicted,
             (Error::RebalanceInProgress, _) if group.phase == Phase::Stable => {
-                group.phase = Phase::Rejoin
+                group.phase = Phase::Rejoin;
             }
             _ => {
                 group.retry_at = fx.now() + self.discovery.backoff;

@@ -22,7 +22,8 @@ impl Metadata {
         config: &Config,
     ) {
         let has_crashed = self.brokers[broker.index()].epoch != epoch;
-        self.brokers[broker.index()] = Registration { epoch, is_fenced: false };
+        self.brokers[broker.index()] =
+            Registration { epoch, is_fenced: false, may_have_lost_writes };
         self.change_all(config, |state| {
             if has_crashed {
                 state.elr.retain(|member| *member != broker);
@@ -92,7 +93,11 @@ impl Metadata {
             new.last_leader = Some(leader);
             if !new.isr.contains(&leader) {
                 if !new.elr.contains(&leader) {
-                    new.unclean_epoch = new.leader_epoch;
+                    if old.last_leader != Some(leader)
+                        || self.brokers[leader.index()].may_have_lost_writes
+                    {
+                        new.unclean_epoch = new.leader_epoch;
+                    }
                     new.elr.clear();
                 }
                 new.isr = vec![leader];

@@ -82,10 +82,10 @@ impl Controller {
                 }
                 (Frame::Raft(body), _) => self.step_raft(Input::Message { from, body }, fx),
                 (Frame::Request(header, request), Some(active)) => {
-                    active.handle(header, &request, fx)
+                    active.handle(header, &request, fx);
                 }
                 (Frame::Request(header, _), None) => {
-                    header.respond(Response::Failed(Error::NotController), fx)
+                    header.respond(Response::Failed(Error::NotController), fx);
                 }
                 _ => {}
             },
@@ -230,13 +230,16 @@ impl Active {
     }
 }
 
-/// Updates the metrics and plots of the application's topics.
+/// Updates the metrics and plots. Of internal topics, only unclean elections count.
 fn report(old: &Metadata, new: &Metadata, fx: &mut Fx<'_>) {
-    for (partition, state) in new.partitions.iter().filter(|(id, _)| !id.is_internal()) {
+    for (partition, state) in &new.partitions {
         let before = old.partitions.get(partition).unwrap_or(state);
+        fx.count("unclean_elections", (state.unclean_epoch != before.unclean_epoch).into());
+        if partition.is_internal() {
+            continue;
+        }
         let is_elected = state.leader.is_some() && state.leader_epoch != before.leader_epoch;
         fx.count("leader_elections", is_elected.into());
-        fx.count("unclean_elections", (state.unclean_epoch != before.unclean_epoch).into());
         fx.count(
             "elr_elections",
             state.leader.is_some_and(|id| before.isr.is_empty() && before.elr.contains(&id)).into(),
