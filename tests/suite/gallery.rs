@@ -26,6 +26,7 @@ fn every_famous_demo_is_there() {
         numbered("F", &[1]),
         numbered("P", &(1..=6).collect::<Vec<_>>()),
         numbered("R", &(1..=14).collect::<Vec<_>>()),
+        numbered("K", &(1..=8).collect::<Vec<_>>()),
         numbered("S", &(1..=8).collect::<Vec<_>>()),
         numbered("L", &(1..=12).collect::<Vec<_>>()),
         numbered("H", &[1, 2]),
@@ -33,7 +34,7 @@ fn every_famous_demo_is_there() {
     let wanted: BTreeSet<String> = wanted.concat().into_iter().collect();
     let found: BTreeSet<String> = gallery().demos.into_iter().map(|demo| demo.id).collect();
     assert_eq!(found, wanted);
-    assert_eq!(found.len(), 46);
+    assert_eq!(found.len(), 54);
 }
 
 /// Checks the runs that change a scenario and should still pass. No other test covers them.
