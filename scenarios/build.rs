@@ -32,6 +32,7 @@ const TOPICS: &[&str] = &[
     "transfer",
     "work-queue",
     "kafka",
+    "message-queue",
 ];
 /// The folder of the checks, which has topics of its own.
 const CHECKS: &str = "validation";

@@ -12,7 +12,7 @@ use rehearsal_sim::catalog::Entry;
 /// Every bundled protocol, in the order of `rehearsal list protocols`.
 pub const CATALOG: &[Entry] = &ENTRIES;
 
-static ENTRIES: [Entry; 24] = [
+static ENTRIES: [Entry; 26] = [
     consensus::RAFT,
     consensus::RAFT_LOG,
     consensus::MULTI_PAXOS,
@@ -25,6 +25,7 @@ static ENTRIES: [Entry; 24] = [
     basics::TRANSFER,
     messaging::WORK_QUEUE,
     messaging::KAFKA,
+    messaging::MESSAGE_QUEUE,
     storage::SHARED_SET,
     coordination::LOCK,
     coordination::BANK,

@@ -7,3 +7,5 @@ pub static WORK_QUEUE: Entry = Entry::of::<crate::work_queue::WorkQueue>();
 
 /// The `kafka` protocol.
 pub static KAFKA: Entry = Entry::of::<crate::kafka::Kafka>();
+/// The `message-queue` protocol.
+pub static MESSAGE_QUEUE: Entry = Entry::of::<crate::message_queue::MessageQueue>();

@@ -6,3 +6,5 @@ pub mod work_queue;
 // An entry instantiates the engine, which unit tests do not need.
 #[cfg(not(test))]
 pub mod entries;
+#[cfg(not(test))]
+mod message_queue;
