@@ -181,7 +181,8 @@ pub(super) struct Join {
     pub(super) subscription: Subscription,
     pub(super) session_timeout: Span,
     pub(super) rebalance_timeout: Span,
-    pub(super) is_static: bool,
+    /// Whether this is a static member that may resume its previous assignment.
+    pub(super) may_resume: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash)]

@@ -73,7 +73,7 @@ impl Group {
         match self.members.get_mut(&sender.id) {
             None if sender.generation > 0 => return Err(Error::UnknownMemberId),
             // A restarted static member gets its partitions back without a rebalance (KIP-345).
-            Some(member) if join.is_static && sender.generation == 0 && is_settled => {
+            Some(member) if join.may_resume && sender.generation == 0 && is_settled => {
                 member.last_seen = fx.now();
                 self.outbox.push((
                     header,

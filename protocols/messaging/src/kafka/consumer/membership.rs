@@ -55,6 +55,8 @@ pub(super) struct Membership {
     phase: Phase,
     topics: Vec<TopicId>,
     previous: Vec<TopicPartition>,
+    /// Whether a coordinator has ever rejected this member's generation.
+    was_rejected: bool,
     /// The member rejoins when the cluster no longer has this many partitions.
     assigned_from: Option<usize>,
     commits: VecDeque<(GroupMember, Offsets)>,
@@ -234,7 +236,7 @@ impl Consumer {
                     },
                     session_timeout: config.session_timeout_ms.span(),
                     rebalance_timeout: config.max_poll_interval_ms.span(),
-                    is_static: config.group_instance_id.is_some(),
+                    may_resume: config.group_instance_id.is_some() && !group.was_rejected,
                 };
                 Some(Request::JoinGroup(group.member, join))
             }
@@ -280,6 +282,7 @@ impl Consumer {
 
     fn on_coordinator_error(&mut self, call: &Call, error: Error, fx: &mut Fx<'_>) {
         let group = &mut self.group;
+        group.was_rejected |= matches!(error, Error::UnknownMemberId | Error::IllegalGeneration);
         match (error, &*call.request) {
             (
                 Error::UnknownMemberId | Error::IllegalGeneration,
