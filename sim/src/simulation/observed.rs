@@ -16,10 +16,14 @@ use crate::view::View;
 
 /// The interval between two checks for an idle workload.
 const IDLE_CHECK: Span = Span::millis(100);
+/// Views can be expensive. Until one shows a log, only one step in this many is sampled.
+const LOG_CHECK: usize = 64;
 
 pub(super) struct Recorder {
     window: Window,
     next_idle_check: SimTime,
+    /// Whether any view has shown a log.
+    has_logs: bool,
     /// Shared with [`run`], because the run consumes the simulation.
     steps: Rc<RefCell<Vec<Step>>>,
 }
@@ -33,8 +37,12 @@ pub(super) fn run<P: Protocol>(
 ) -> (Record, Vec<Step>) {
     let steps = Rc::default();
     let mut simulation = Box::new(Simulation::<P>::new(plan, seed, 0));
-    simulation.traced.insert(Box::new(Traced::new(plan.nodes.len()))).recorder =
-        Some(Recorder { window, next_idle_check: window.until, steps: Rc::clone(&steps) });
+    simulation.traced.insert(Box::new(Traced::new(plan.nodes.len()))).recorder = Some(Recorder {
+        window,
+        next_idle_check: window.until,
+        has_logs: false,
+        steps: Rc::clone(&steps),
+    });
     (run_engine(simulation, seed, watch), steps.take())
 }
 
@@ -101,8 +109,10 @@ impl<P: Protocol> Simulation<'_, P> {
         }
         self.inside = Some((id, occasion));
         step.status = state.standing();
-        if step.writes != 0 || step.events != 0 || step.cause == Cause::Boot {
+        let is_due = recorder.has_logs || recorder.steps.borrow().len().is_multiple_of(LOG_CHECK);
+        if step.cause == Cause::Boot || is_due && (step.writes != 0 || step.events != 0) {
             step.log = View::log_extent(|view| state.view(view));
+            recorder.has_logs |= step.log.is_some();
         }
         self.inside = None;
         recorder.steps.borrow_mut().push(step);
