@@ -11,7 +11,6 @@
 //! fencing tokens, Kleppmann 2016). Elections, the log and the key-value store come from [`raft`],
 //! embedded unchanged with [`rehearsal_sim::embed`].
 
-use rehearsal_protocols_common::disk::DAMAGED;
 use rehearsal_protocols_common::kv::{KeyValue, KeyValueService, Reply};
 use rehearsal_protocols_consensus::raft;
 use rehearsal_sim::assessment::Assessment;
@@ -181,6 +180,13 @@ impl Protocol for Controller {
     }
 
     fn missing_quorum(reach: &Reach<'_, Controller>) -> Option<String> {
-        reach.missing_majority_without(Role::Server, DAMAGED)
+        let Reach { config, up, standing, passes, .. } = *reach;
+        let roles: Vec<_> =
+            reach.roles.iter().copied().map(<Controller as Embeds<Raft>>::role).collect();
+        let state = |id| match (reach.state)(id)? {
+            Controller::Raft(node) => Some(node),
+            Controller::Broker(_) => None,
+        };
+        Raft::missing_quorum(&Reach { roles: &roles, config, up, standing, state: &state, passes })
     }
 }

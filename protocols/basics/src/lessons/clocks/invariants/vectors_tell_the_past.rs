@@ -37,6 +37,15 @@ impl Monitor<Event> for VectorsTellThePast {
             *all = (*all).max(*its);
         }
         past[note.node.index()] += 1;
+        if place.moment.nth > past[note.node.index()] {
+            // A crash can leave events durable but unreported. They may have received any message
+            // sent so far.
+            for (process, latest) in &self.latest {
+                let index = process.index();
+                past[index] = past[index].max(vector[index].min(latest[index]));
+            }
+            past[note.node.index()] = place.moment.nth;
+        }
         self.latest.insert(note.node, past.clone());
         self.pasts.insert(place.moment, past.clone());
         if past == *vector {
