@@ -68,8 +68,8 @@ pub mod trials;
 
 #[doc(inline)]
 pub use rehearsal_experiments::{
-    assert_linearizable, assertions, authoring, check, check_file, prelude, shrink, shrink_loaded,
-    try_check,
+    assert_linearizable, assertions, authoring, check, check_file, explore, prelude, shrink,
+    shrink_loaded, try_check,
 };
 
 pub use rehearsal_protocols as protocols;

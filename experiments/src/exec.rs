@@ -56,7 +56,7 @@ pub fn drawn(loaded: &Loaded, seed: u64) -> Result<Option<Drawn>, Failure> {
 }
 
 /// A generated plan is invalid only if it conflicts with the settings of the scenario.
-fn invalid_swarm(seed: u64, report: &Report) -> Failure {
+pub(crate) fn invalid_swarm(seed: u64, report: &Report) -> Failure {
     let text = report.render(true);
     Failure::Diagnosed(format!(
         "{}\n(in the scenario generated for seed {seed}; set swarm.limits=false to keep \

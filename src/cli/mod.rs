@@ -6,6 +6,7 @@
 mod check;
 mod compare;
 mod completions;
+mod explore;
 mod export;
 mod gallery;
 mod hunt;
@@ -83,6 +84,8 @@ enum Command {
     Sweep(sweep::Args),
     /// Combine the shards of a sweep into the result of the whole sweep
     Merge(sweep::merge::Args),
+    /// Search for a schedule of faults and messages that violates a property
+    Explore(explore::Args),
     /// Reduce a failing run to a minimal scenario and explain the failure
     Shrink(shrink::Args),
     /// Compare two scenarios, or two configurations of one, using the same seeds
@@ -180,6 +183,7 @@ fn dispatch(catalog: &[Entry], command: &Command, before_run: BeforeRun) -> Resu
         Command::Run(args) => run::main(catalog, args, before_run),
         Command::Sweep(args) => sweep::main(catalog, args),
         Command::Merge(args) => sweep::merge::main(catalog, args),
+        Command::Explore(args) => explore::main(catalog, args),
         Command::Shrink(args) => shrink::main(catalog, args),
         Command::Compare(args) => compare::main(catalog, args),
         Command::Search(args) => search::main(catalog, args),

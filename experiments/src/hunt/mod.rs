@@ -1,6 +1,7 @@
 //! Hunts planted bugs: which property catches each, how often, and which faults make it more likely.
 
 mod campaign;
+pub mod guided;
 mod row;
 
 use std::collections::BTreeSet;

@@ -1,6 +1,7 @@
 //! `rehearsal hunt`: reports which property catches each planted bug, and after how many seeds.
 
 mod canary;
+mod guided;
 mod table;
 
 use std::ops::Range;
@@ -14,7 +15,18 @@ use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::Watch;
 
 use self::table::Table;
-use super::{Exit, Failure, interrupt, options, results, say};
+use super::overwrite::Kind;
+use super::{Exit, Failure, explore, interrupt, options, results, say};
+
+#[derive(clap::ValueEnum, Clone, Copy, Debug, PartialEq, Eq)]
+enum Strategy {
+    /// Run independent seeds of each bug's scenario
+    Random,
+    /// Run a guided search of PROTOCOL/explore until the first detection
+    Guided,
+}
+
+const DEFAULT_SEEDS: Range<u64> = 0..2000;
 
 /// Arguments of `hunt`.
 #[derive(clap::Args, Debug)]
@@ -22,6 +34,18 @@ pub(crate) struct Args {
     /// Bug names or IDs (see `list bugs`) [default: all]
     #[arg(value_name = "BUG")]
     bugs: Vec<String>,
+    /// Search strategy
+    #[arg(long, value_enum, default_value = "random")]
+    strategy: Strategy,
+    /// Random seed of a guided search [default: 1]
+    #[arg(long, value_name = "N", value_parser = options::seed, allow_negative_numbers = true)]
+    seed: Option<u64>,
+    /// Maximum number of guided runs per bug [default: 20000]
+    #[arg(long, value_name = "N", value_parser = explore::runs, allow_negative_numbers = true)]
+    runs: Option<u64>,
+    /// Compare a guided search with up to this many independent seeds of the same scenario
+    #[arg(long, value_name = "N", value_parser = explore::runs, allow_negative_numbers = true)]
+    swarm_runs: Option<u64>,
     /// Seed range, such as `0..2000` (end exclusive), or one seed; at most 100000000 seeds without
     /// --until-found
     #[arg(long, value_name = "A..B", value_parser = options::seeds, default_value = "0..2000",
@@ -50,23 +74,31 @@ pub(crate) struct Args {
     /// Print one JSON object instead of text
     #[arg(long)]
     json: bool,
-    /// Write `planted-bugs.md` and `planted-bugs.json` into this folder
+    /// Write `planted-bugs.md` and `planted-bugs.json`, or `guided-search.md`, into this folder
     #[arg(long, value_name = "DIR", value_hint = clap::ValueHint::DirPath)]
     out: Option<PathBuf>,
 }
 
 pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
+    let is_guided = args.strategy == Strategy::Guided;
+    check_flags(args)?;
     if !args.until_found {
         options::limit_seeds(&args.seeds, "--until-found")?;
     }
     if args.rare.is_some_and(|rare| rare <= args.seeds.end) {
         say::warn("--rare has no effect unless it exceeds the end of --seeds");
     }
-    let targets = hunt::targets(catalog, &args.bugs, args.scenario.as_deref())?;
+    let mut targets = hunt::targets(catalog, &args.bugs, args.scenario.as_deref())?;
+    if is_guided && args.scenario.is_none() {
+        targets.iter_mut().for_each(hunt::Target::use_explore_scenario);
+    }
     let loaded = targets.iter().map(|one| one.load(catalog)).collect::<Result<Vec<_>, _>>()?;
     if let Some(folder) = &args.out {
         // Where it cannot be made, the files in it cannot be written, and that is told.
         let _ = std::fs::create_dir_all(folder);
+        if is_guided {
+            results::probe_output(&folder.join(guided::PAGE), Kind::HuntTable)?;
+        }
         for name in [PAGE, DATA] {
             results::probe_file(&folder.join(name), &[])?;
         }
@@ -85,6 +117,9 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
         let told = lock(&told);
         format!("interrupted; bugs completed ({}): {}\n", told.len(), told.join(", "))
     });
+    if is_guided {
+        return guided::main(&targets, &loaded, args, |bug| lock(&done).push(bug));
+    }
     let mut rows = Vec::new();
     for (one, loaded) in targets.iter().zip(&loaded) {
         let mut row = one.hunt(loaded, catalog, &config)?;
@@ -106,6 +141,25 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     say::out(&if args.json { table.json() } else { table.text() })?;
     written?;
     Ok(verdict(&table))
+}
+
+/// Rejects the flags of the other strategy.
+fn check_flags(args: &Args) -> Result<(), Failure> {
+    match args.strategy {
+        Strategy::Random if args.seed.or(args.runs).or(args.swarm_runs).is_some() => {
+            Err(Failure::new(
+                "--seed, --runs and --swarm-runs apply only to a guided search",
+                "add --strategy guided, or use --seeds A..B",
+            ))
+        }
+        Strategy::Guided if args.seeds != DEFAULT_SEEDS || args.rare.is_some() => {
+            Err(Failure::new(
+                "--seeds and --rare do not apply to a guided search",
+                "use --seed N and --runs N",
+            ))
+        }
+        _ => Ok(()),
+    }
 }
 
 pub(super) const PAGE: &str = "planted-bugs.md";

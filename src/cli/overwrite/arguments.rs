@@ -37,6 +37,8 @@ const PATHS: &[(&str, &str, Role)] = &[
     ("merge", "junit", Role::File(Kind::JUnit)),
     ("merge", "export", Role::Folder(&[])),
     ("merge", "out", Role::Folder(&[])),
+    ("explore", "source", Role::Scenario),
+    ("explore", "out", Role::Folder(&[])),
     ("shrink", "source", Role::Scenario),
     ("shrink", "out", Role::File(Kind::Counterexample)),
     ("compare", "a", Role::Scenario),

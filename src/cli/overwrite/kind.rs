@@ -125,7 +125,8 @@ impl Kind {
             Kind::Summary => has_keys(text, &["version", "verdict", "scenario", "title"]),
             Kind::Sweep => has_keys(text, &["scenario", "protocol", "fingerprint", "seeds"]),
             Kind::HuntTable => {
-                first_line == "# Planted bugs" && text.contains("\n| bug | hunted with |")
+                matches!(first_line, "# Planted bugs" | "# Planted bugs: guided search")
+                    && text.contains("\n| bug | hunted with |")
             }
             Kind::HuntData => has_keys(text, &["version", "seeds", "until_found", "rows"]),
             Kind::Manual => {

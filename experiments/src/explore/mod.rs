@@ -1,0 +1,134 @@
+//! Coverage-guided search for violations. `docs/guides/explore.md` describes the algorithm.
+
+mod guided;
+
+use rehearsal_scenarios::Loaded;
+use rehearsal_sim::plan::Watch;
+use rehearsal_sim::record::{Judgement, Record};
+
+use crate::error::Failure;
+use crate::evidence::Totals;
+use crate::runner::Options;
+
+/// A guided search. Its result depends only on the scenario, the seed and the number of runs.
+///
+/// ```
+/// use rehearsal_experiments::explore::Guided;
+/// use rehearsal_experiments::prelude::*;
+///
+/// fn assert_no_violation(scenario: &Loaded) {
+///     let result = Guided::default().runs(2_000).search(scenario).unwrap();
+///     if let Some(found) = &result.counterexample {
+///         panic!("{:?}\n{}", found.record.head.violations, found.scenario);
+///     }
+///     assert_eq!(result.verdict(), Judgement::Pass);
+/// }
+/// ```
+#[derive(Clone, Copy)]
+#[must_use]
+pub struct Guided {
+    seed: Option<u64>,
+    runs: u64,
+    options: Options,
+}
+
+impl Default for Guided {
+    fn default() -> Guided {
+        let check_budget = Watch::QUIET.check_budget;
+        let options = Options { jobs: None, check_budget, progress: |_| Box::new(()) };
+        Guided { seed: None, runs: Guided::DEFAULT_RUNS, options }
+    }
+}
+
+impl Guided {
+    /// The default limit on the number of runs.
+    pub const DEFAULT_RUNS: u64 = 20_000;
+
+    /// Sets the seed of the search. The default is the scenario's seed.
+    pub fn seed(self, seed: u64) -> Guided {
+        Guided { seed: Some(seed), ..self }
+    }
+
+    /// Limits the number of runs.
+    pub fn runs(self, runs: u64) -> Guided {
+        Guided { runs, ..self }
+    }
+
+    /// Sets the number of threads. The default is one per core.
+    pub fn jobs(self, jobs: u16) -> Guided {
+        self.options(Options { jobs: Some(jobs), ..self.options })
+    }
+
+    #[doc(hidden)]
+    pub fn options(self, options: Options) -> Guided {
+        Guided { options, ..self }
+    }
+
+    /// Searches until the first violation or the run limit.
+    ///
+    /// # Errors
+    /// Fails if generated settings conflict with the scenario, or if a violation does not
+    /// reproduce because the protocol is not deterministic.
+    pub fn search(self, scenario: &Loaded) -> Result<Exploration, Failure> {
+        guided::search(scenario, self.seed.unwrap_or(scenario.plan.seed), self.runs, self.options)
+    }
+}
+
+/// The result of a guided search.
+#[derive(Clone, Debug, Default, PartialEq)]
+#[non_exhaustive]
+pub struct Exploration {
+    /// The number of schedules that ran, including the one that failed.
+    pub runs: u64,
+    /// The number of distinct abstract states and transitions reached.
+    pub states: u64,
+    /// The first violation.
+    pub counterexample: Option<Counterexample>,
+    /// Expectations that were not checked, because injected faults can legitimately violate them.
+    pub skipped_expectations: Vec<String>,
+    /// What the checks examined.
+    #[doc(hidden)]
+    pub evidence: Totals,
+    passed_runs: u64,
+    undecided_runs: u64,
+    /// Why the first inconclusive run was inconclusive.
+    first_reason: Option<String>,
+}
+
+/// A run that violates a property.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct Counterexample {
+    /// The text of a scenario file that reproduces the run. It includes the seed.
+    pub scenario: String,
+    /// The run, with its trace.
+    pub record: Record,
+}
+
+impl Exploration {
+    /// The verdict. A pass means that no run found a violation, not that none exists.
+    pub fn verdict(&self) -> Judgement {
+        match (&self.counterexample, self.why_inconclusive()) {
+            (Some(_), _) => Judgement::Fail,
+            (None, Some(_)) => Judgement::Inconclusive,
+            (None, None) => Judgement::Pass,
+        }
+    }
+
+    /// Why a search without a counterexample is not a pass.
+    pub fn why_inconclusive(&self) -> Option<String> {
+        let Totals { properties, expectations, .. } = &self.evidence;
+        if self.counterexample.is_some() {
+            None
+        } else if self.undecided_runs > 0 {
+            Some(format!("a check was undecided in {} of {} runs", self.undecided_runs, self.runs))
+        } else if let Some(expectation) = self.evidence.unexercised() {
+            Some(format!("no run exercised `{expectation}`"))
+        } else if properties.values().chain(expectations.values()).all(|total| total.runs == 0) {
+            Some("nothing was checked".to_owned())
+        } else {
+            let reason = self.first_reason.as_ref().filter(|_| self.passed_runs == 0)?;
+            Some(format!("every run was inconclusive; {reason}"))
+        }
+    }
+}

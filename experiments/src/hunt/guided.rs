@@ -1,0 +1,87 @@
+//! Hunts a planted bug with guided search, and with the plain swarm for comparison.
+
+use rehearsal_scenarios::{Loaded, Request, load_text};
+use rehearsal_sim::record::Judgement;
+use serde::Serialize;
+
+use super::Target;
+use super::campaign::Tally;
+use crate::error::Failure;
+use crate::exec;
+use crate::explore::{Counterexample, Guided};
+use crate::runner::Options;
+
+/// The settings of a guided hunt.
+#[derive(Clone, Copy, Serialize)]
+pub struct Limits {
+    pub seed: u64,
+    pub runs: u64,
+    /// The run limit of the plain swarm; 0 skips it.
+    pub swarm_runs: u64,
+}
+
+/// The runs until the first detection of one bug.
+#[derive(Serialize)]
+#[non_exhaustive]
+pub struct Row {
+    pub bug: &'static str,
+    pub scenario: String,
+    pub property: Option<String>,
+    pub guided: Option<u64>,
+    pub swarm: Option<u64>,
+    /// Why the search is neither a detection nor a miss.
+    pub inconclusive: Option<String>,
+}
+
+impl Target {
+    /// Replaces the bug's own scenario with the protocol's general one.
+    pub fn use_explore_scenario(&mut self) {
+        self.scenario = format!("{}/explore", self.entry.name);
+    }
+
+    /// Searches the scenario that [`Target::load`] returned.
+    pub fn hunt_guided(
+        &self,
+        loaded: &Loaded,
+        limits: Limits,
+        options: Options,
+    ) -> Result<Row, Failure> {
+        let result = Guided::default()
+            .seed(limits.seed)
+            .runs(limits.runs)
+            .options(options)
+            .search(loaded)?;
+        let (mut property, mut inconclusive) = (None, result.why_inconclusive());
+        if let Some(found) = &result.counterexample {
+            if fails_without_bugs(loaded, found, options)? {
+                inconclusive = Some("the counterexample also fails without the bug".to_owned());
+            } else {
+                property = found.record.head.violations.first().map(|one| one.property.clone());
+            }
+        }
+        let mut tally = Tally::default();
+        if limits.swarm_runs > 0 {
+            tally.run(loaded, 0..limits.swarm_runs, true, options)?;
+        }
+        Ok(Row {
+            bug: self.bug.slug,
+            scenario: self.scenario.clone(),
+            guided: property.is_some().then_some(result.runs),
+            property,
+            swarm: tally.found.first().map(|seed| seed + 1),
+            inconclusive,
+        })
+    }
+}
+
+fn fails_without_bugs(
+    loaded: &Loaded,
+    found: &Counterexample,
+    options: Options,
+) -> Result<bool, Failure> {
+    let mut plan =
+        load_text(found.scenario.as_bytes(), &Request::of(&loaded.name), &[loaded.entry])?.plan;
+    plan.bugs.clear();
+    Ok(exec::run(&loaded.entry, &plan, plan.seed, &options.watch())?.head.verdict
+        == Judgement::Fail)
+}

@@ -1,0 +1,155 @@
+//! `rehearsal explore --strategy guided`.
+
+use std::path::{Path, PathBuf};
+
+use rehearsal_experiments::explore::{Counterexample, Exploration, Guided};
+use rehearsal_scenarios::Loaded;
+use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::simulation::Digest;
+use serde_json::json;
+
+use super::Args;
+use crate::cli::print::{self, BOLD, PLAIN, counted};
+use crate::cli::results::{self, Shelf};
+use crate::cli::say::{self, clean};
+use crate::cli::{Exit, Failure, options, run, shrink};
+
+/// Parses a run limit.
+pub(crate) fn runs(text: &str) -> Result<u64, String> {
+    let runs = options::number(text).ok().filter(|runs| *runs > 0);
+    runs.ok_or_else(|| "expected a positive number of runs, like 500 or 20_000".to_owned())
+}
+
+pub(super) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
+    let loaded = args.scenario.load(catalog)?;
+    let shelf = Shelf::below(&args.out, &loaded.name)?;
+    let seed = args.seed.unwrap_or(loaded.plan.seed);
+    options::warn_unused_seed(&args.scenario.set, seed);
+    let result = Guided::default()
+        .seed(seed)
+        .runs(args.runs.unwrap_or(Guided::DEFAULT_RUNS))
+        .options(options::runner(args.jobs, args.scenario.check_budget))
+        .search(&loaded)?;
+    // The violation is printed even if its file cannot be written.
+    let saved = result.counterexample.as_ref().map(|found| save(&shelf, found)).transpose();
+    let file = saved.as_ref().ok().and_then(Option::as_deref);
+    let output = Output { args, loaded: &loaded, seed, result: &result, file };
+    say::out(&if args.json { output.json() } else { output.text() })?;
+    saved.map(|_| run::exit(result.verdict()))
+}
+
+/// Names the file after its content, so that different counterexamples do not replace each other.
+fn save(shelf: &Shelf, found: &Counterexample) -> Result<PathBuf, Failure> {
+    let mut digest = Digest::default();
+    digest.text(&found.scenario);
+    let name = format!("guided-{:.8}", digest.to_string());
+    let mut file = shelf.folder().join(format!("{name}.toml"));
+    // Keep a copy that the user has edited.
+    let mut copies = 1;
+    while std::fs::read(&file).is_ok_and(|text| text != found.scenario.as_bytes()) {
+        copies += 1;
+        file.set_file_name(format!("{name}-{copies}.toml"));
+    }
+    shrink::put(&file, &found.scenario).map(|()| file)
+}
+
+struct Output<'a> {
+    args: &'a Args,
+    loaded: &'a Loaded,
+    seed: u64,
+    result: &'a Exploration,
+    file: Option<&'a Path>,
+}
+
+impl Output<'_> {
+    /// A command line for the saved counterexample.
+    fn command(&self, subcommand: &str) -> Option<String> {
+        let saved = options::Scenario {
+            source: self.file?.display().to_string(),
+            set: Vec::new(),
+            bug: Vec::new(),
+            matrix: Vec::new(),
+            ..self.args.scenario.at(None)
+        };
+        Some(saved.words(subcommand).join(" "))
+    }
+
+    fn json(&self) -> String {
+        let Output { loaded, seed, result, .. } = self;
+        let head = result.counterexample.as_ref().map(|found| &found.record.head);
+        let object = json!({
+            "version": env!("CARGO_PKG_VERSION"),
+            "strategy": "guided",
+            "scenario": loaded.plan.scenario,
+            "protocol": loaded.entry.name,
+            "seed": seed,
+            "verdict": result.verdict(),
+            "reason": result.why_inconclusive(),
+            "runs": result.runs,
+            "states": result.states,
+            "evidence": result.evidence,
+            "skipped_expectations": result.skipped_expectations,
+            "violations": head.map_or(&[][..], |head| &head.violations),
+            "counterexample": head.map(|head| json!({
+                "file": self.file.map(Path::to_string_lossy),
+                "seed": head.seed,
+                "digest": head.digest,
+                "reproduce": self.command("run"),
+                "shrink": self.command("shrink"),
+            })),
+        });
+        format!("{object}\n")
+    }
+
+    fn text(&self) -> String {
+        let Output { loaded, seed, result, .. } = self;
+        let mut text = format!(
+            "{}  {BOLD}{}{PLAIN}\n{} · guided search with seed {seed} · {} · {}\n",
+            print::badge(result.verdict()),
+            clean(&loaded.plan.title),
+            clean(&loaded.plan.scenario),
+            counted(result.runs, "run"),
+            counted(result.states, "abstract state"),
+        );
+        let Some(Counterexample { record, .. }) = &result.counterexample else {
+            return text + &self.checks();
+        };
+        text += &print::violations(record, &record.head.violations, None);
+        if let (Some(file), Some(run), Some(shrink)) =
+            (self.file, self.command("run"), self.command("shrink"))
+        {
+            let file = results::shown(file);
+            text +=
+                &format!("\nscenario:     {file}\nreproduce:    {run}\nminimize:     {shrink}\n");
+        }
+        text
+    }
+
+    /// What a search without a violation checked.
+    fn checks(&self) -> String {
+        let Exploration { evidence, skipped_expectations, .. } = self.result;
+        let expectations = evidence.expectations.iter().filter(|(name, _)| {
+            !evidence.properties.contains_key(name.trim_end_matches(" = true"))
+        });
+        let mut text = "\n".to_owned();
+        for (name, total) in evidence.properties.iter().chain(expectations) {
+            let (name, examined) = (clean(name), print::grouped(total.examined));
+            text += &match total.runs {
+                0 => format!("not exercised {name}\n"),
+                runs => format!(
+                    "checked       {name}: {examined} {} in {}\n",
+                    total.unit,
+                    counted(runs, "run")
+                ),
+            };
+        }
+        for name in skipped_expectations {
+            text += &format!("skipped       {}: depends on the fault schedule\n", clean(name));
+        }
+        text + &match self.result.why_inconclusive() {
+            Some(reason) => format!("\ninconclusive: {}\n", clean(&reason)),
+            None => "\nNo violation found. More --runs or another --seed may still find one.\n"
+                .to_owned(),
+        }
+    }
+}

@@ -1,0 +1,48 @@
+//! `rehearsal explore`: searches the executions of a scenario for a violation.
+
+mod guided;
+
+use std::path::PathBuf;
+
+use rehearsal_sim::catalog::Entry;
+
+use super::{Exit, Failure, options};
+
+pub(super) use guided::runs;
+
+#[derive(clap::ValueEnum, Clone, Copy, Debug, PartialEq, Eq)]
+enum Strategy {
+    /// Mutate the fault schedules that reach rare states
+    Guided,
+}
+
+/// Arguments of `explore`.
+#[derive(clap::Args, Debug)]
+pub(crate) struct Args {
+    /// Search strategy
+    #[arg(long, value_enum, default_value = "guided")]
+    strategy: Strategy,
+    /// Random seed of the search [default: the scenario's seed]
+    #[arg(long, value_name = "N", value_parser = options::seed, allow_negative_numbers = true)]
+    seed: Option<u64>,
+    /// Maximum number of runs of a guided search [default: 20000]
+    #[arg(long, value_name = "N", value_parser = runs, allow_negative_numbers = true)]
+    runs: Option<u64>,
+    /// Number of threads (1 to 1024); does not affect results [default: all cores]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024))]
+    jobs: Option<u16>,
+    /// Print one JSON object instead of text
+    #[arg(long)]
+    json: bool,
+    /// Output folder for a counterexample
+    #[arg(long, value_name = "DIR", default_value = "results", value_hint = clap::ValueHint::DirPath)]
+    out: PathBuf,
+    #[command(flatten)]
+    scenario: options::Scenario,
+}
+
+pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
+    match args.strategy {
+        Strategy::Guided => guided::main(catalog, args),
+    }
+}
