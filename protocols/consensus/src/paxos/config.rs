@@ -88,6 +88,11 @@ impl protocol::Config for Config {
         Quorums::review_beside((&sizes(self), &sizes(common)), self.unsafe_quorums)
     }
 
+    /// A proposer can time out, be rejected, and then back off for the maximum time.
+    fn longest_wait(&self) -> Span {
+        Span(self.timeout.0.saturating_add(self.wait(u32::MAX).hi.0))
+    }
+
     /// Waits from a few round trips up, in whole milliseconds.
     fn vary(self, dice: &mut Stream, round_trip: Span) -> Config {
         let trip = round_trip.0.max(1_000_000);
