@@ -10,6 +10,7 @@ mod chrome;
 mod contract;
 mod evidence;
 mod exit_codes;
+mod explore;
 mod export;
 mod failures;
 mod flags;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use rehearsal_sim::observe::Step;
 
-use super::coverage::{ABSTRACTIONS, Visit};
+use super::coverage::{Visit, WEIGHTS};
 use super::random::Rng;
 use super::schedule::Schedule;
 
@@ -14,7 +14,7 @@ const MAX_STATES: usize = 50_000;
 
 #[derive(Default)]
 pub(super) struct Corpus {
-    states: [Vec<State>; ABSTRACTIONS],
+    states: [Vec<State>; WEIGHTS.len()],
     /// Each state's index in the list of its abstraction.
     indexes: BTreeMap<(usize, u64), usize>,
 }
@@ -56,11 +56,16 @@ impl Corpus {
     }
 
     /// Selects a rarely used state by tournament. Returns its schedule and the step that reached it.
-    pub(super) fn select(&mut self, rng: &mut Rng) -> Option<(Schedule, Step)> {
-        let mut lists: Vec<_> = self.states.iter_mut().filter(|list| !list.is_empty()).collect();
-        let states = lists.swap_remove(rng.index(lists.len())?);
+    pub(super) fn select(&mut self, heal: u64, rng: &mut Rng) -> Option<(Schedule, Step)> {
+        let reached =
+            WEIGHTS.into_iter().enumerate().filter(|(list, _)| !self.states[*list].is_empty());
+        let states = &mut self.states[rng.weighted(reached)?];
         let candidates = (0..rng.log_uniform(1, 15)).filter_map(|_| rng.index(states.len()));
-        let index = candidates.min_by_key(|index| states[*index].uses)?;
+        // A late state leaves little time for further faults.
+        let score = |state: &State| {
+            (state.uses + 4) * (heal / ((heal - state.step.at.0) / 16 + 1)).min(256)
+        };
+        let index = candidates.min_by_key(|index| score(&states[*index]))?;
         let state = &mut states[index];
         state.uses += 1;
         Some((Schedule::clone(&state.schedule), state.step))

@@ -5,11 +5,13 @@
 
 use std::collections::BTreeSet;
 
-use rehearsal_sim::observe::{Cause, LogExtent, Step};
+use rehearsal_sim::observe::{Cause, Step};
 use rehearsal_sim::plan::Plan;
 use rehearsal_sim::simulation::Digest;
 
-/// The abstractions. Each gets an equal share of the search, however many states it has.
+use super::lineage::{Lineage, Position};
+
+/// What a state consists of.
 #[derive(Clone, Copy)]
 pub(super) enum Abstraction {
     /// The kinds of a step's input and effects, and the change of status.
@@ -22,11 +24,14 @@ pub(super) enum Abstraction {
     Recovery,
     /// The roles and relative epochs in the cluster.
     Statuses,
-    /// The relative epochs of the last and the committed log entries in the cluster.
+    /// A change to a log, and how one other log relates to its last and its committed entry.
+    LogPair,
+    /// The same for all other logs together.
     Logs,
 }
 
-pub(super) const ABSTRACTIONS: usize = Abstraction::Logs as usize + 1;
+/// Each abstraction's share of the search, however many states it has.
+pub(super) const WEIGHTS: [usize; Abstraction::Logs as usize + 1] = [2, 3, 1, 1, 1, 3, 2];
 
 /// Cluster-wide states cover only this many nodes, which bounds the cost of a step.
 const MAX_NODES: usize = 16;
@@ -43,7 +48,8 @@ struct Node {
     /// A hash of the node's cluster role and current role.
     role: u64,
     epoch: u64,
-    log: LogExtent,
+    last: Position,
+    committed: Position,
     /// The last transition that wrote to disk.
     last_write: u64,
     /// A bit for each kind of write in this epoch, and in the upper half, for those before a restart.
@@ -53,6 +59,7 @@ struct Node {
 pub(super) fn visits(plan: &Plan, steps: &[Step]) -> Vec<Visit> {
     let mut nodes = vec![Node::default(); plan.nodes.len()];
     let (mut seen, mut visits) = (BTreeSet::new(), Vec::new());
+    let mut lineage = Lineage::default();
     for step in steps {
         let mut visit = |abstraction, words: &[u64]| {
             let state = hash(words).wrapping_add(abstraction as u64);
@@ -65,14 +72,22 @@ pub(super) fn visits(plan: &Plan, steps: &[Step]) -> Vec<Visit> {
         let mut role = Digest::default();
         role.word(plan.nodes[index].role as u64);
         role.text(step.status.rank);
-        let log = step.log.unwrap_or(before.log);
-        let after = Node { role: role.value(), epoch: step.status.epoch, log, ..before };
+        let mut after = Node { role: role.value(), epoch: step.status.epoch, ..before };
+        if let Some(log) = step.log {
+            // A view omits the epochs of compacted entries.
+            let epoch = |shown, index| if shown == 0 { lineage.epoch_at(index) } else { shown };
+            after.last = (epoch(log.last_epoch, log.last), log.last);
+            after.committed = (epoch(log.committed_epoch, log.committed), log.committed);
+            lineage.record(before.last, after.last);
+        }
         nodes[index] = after;
         let transition = transition(step, &before, &after);
         visit(Abstraction::Transition, &[transition]);
         if let Cause::Message(from, _) = step.cause {
             let sender = &nodes[from.index()];
-            visit(Abstraction::Interaction, &[transition, sender.role, compare(&before, sender)]);
+            let epochs = order(&[(before.epoch, sender.epoch)]);
+            let logs = lineage.relation(before.last, sender.last) as u64;
+            visit(Abstraction::Interaction, &[transition, epochs, logs]);
         }
         if step.writes != 0 || step.cause == Cause::Boot {
             visit(Abstraction::Sequence, &[transition, before.last_write]);
@@ -90,8 +105,21 @@ pub(super) fn visits(plan: &Plan, steps: &[Step]) -> Vec<Visit> {
         if has_new_status {
             visit(Abstraction::Statuses, &[after.role, statuses(cluster, &after)]);
         }
-        if log.last_epoch != before.log.last_epoch || log.committed != before.log.committed {
-            visit(Abstraction::Logs, &[after.role, log_shape(&after), logs(cluster, &after)]);
+        if (before.last, before.committed) != (after.last, after.committed)
+            && step.cause != Cause::Boot
+        {
+            let change =
+                order(&[(after.last.0, after.epoch), (before.committed.1, after.committed.1)]);
+            let relations = cluster.iter().map(|other| {
+                hash(
+                    &[after.last, after.committed]
+                        .map(|own| lineage.relation(other.last, own) as u64),
+                )
+            });
+            let all = hash_set(
+                relations.inspect(|relation| visit(Abstraction::LogPair, &[change, *relation])),
+            );
+            visit(Abstraction::Logs, &[change, all]);
         }
     }
     visits
@@ -125,24 +153,10 @@ fn transition(step: &Step, before: &Node, after: &Node) -> u64 {
         _ => (4, 0),
     };
     let effects = hash(&[step.sent, step.events, step.counters, step.writes.into()]);
-    let change = order(&[(before.epoch, after.epoch), (before.log.last, after.log.last)]);
+    let change = order(&[(before.epoch, after.epoch), (before.last.1, after.last.1)]);
     hash(&[input, kind as u64, before.role, after.role, effects, change])
-}
-
-fn compare(a: &Node, b: &Node) -> u64 {
-    order(&[(a.epoch, b.epoch), (a.log.last_epoch, b.log.last_epoch), (a.log.last, b.log.last)])
-}
-
-fn log_shape(Node { epoch, log, .. }: &Node) -> u64 {
-    order(&[(log.last_epoch, *epoch), (log.committed_epoch, log.last_epoch)])
 }
 
 fn statuses(cluster: &[Node], own: &Node) -> u64 {
     hash_set(cluster.iter().map(|node| hash(&[node.role, order(&[(node.epoch, own.epoch)])])))
-}
-
-fn logs(cluster: &[Node], Node { log: own, .. }: &Node) -> u64 {
-    hash_set(cluster.iter().map(|Node { log, .. }| {
-        order(&[(log.last_epoch, own.last_epoch), (log.last_epoch, own.committed_epoch)])
-    }))
 }

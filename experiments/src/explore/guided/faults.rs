@@ -28,6 +28,9 @@ impl Site {
     }
 }
 
+/// The current role that the engine knows as a fault target.
+const LEADER: &str = "leader";
+
 /// Fault families by their `[swarm]` names, with relative weights.
 const FAMILIES: [(&str, usize); 13] = [
     ("crash", 8),
@@ -60,7 +63,9 @@ impl Generator<'_> {
             site = Site { node, peer: Some(site.node), sent: 0, ..site };
         }
         let family = self.family()?;
-        let (table, end_key) = self.table(family, &self.setup.nodes[site.node], site)?;
+        let on_leader = site.sent == 0 && self.has_leader() && self.rng.percent(30);
+        let target = if on_leader { LEADER } else { &self.setup.nodes[site.node] };
+        let (table, end_key) = self.table(family, target, site)?;
         // A fault precedes a step of the same instant. Network faults must, to affect its messages.
         let is_network =
             ["partition", "one-way", "clog", "latency", "loss", "duplicate"].contains(&family);
@@ -90,7 +95,9 @@ impl Generator<'_> {
         let entry = self.space.entry();
         let triggers =
             [("rank", entry.ranks), ("event", entry.events), ("delivered", entry.messages)];
-        let (key, names) = *self.rng.pick(&triggers)?;
+        let on_election = self.has_leader() && self.rng.percent(45);
+        let (key, names) =
+            if on_election { ("rank", &[LEADER][..]) } else { *self.rng.pick(&triggers)? };
         let name = self.rng.pick(names)?;
         let family = self.family()?;
         let (mut table, end_key) = self.table(family, "it", site)?;
@@ -146,9 +153,7 @@ impl Generator<'_> {
         };
         let table = match family {
             // A protocol that elects a leader must make progress without a minority of its servers.
-            "crash"
-                if entry.ranks.contains(&"leader") && target != "it" && self.rng.percent(20) =>
-            {
+            "crash" if self.has_leader() && target != "it" && self.rng.percent(20) => {
                 return Some((json!({ "crash": server }), EndKey::None));
             }
             "crash" => return Some((json!({ "crash": target }), EndKey::RestartAfter)),
@@ -178,19 +183,21 @@ impl Generator<'_> {
             "clog" => json!({ "clog": link, "messages": kind }),
             _ if *servers < 2 => return None,
             "one-way" => json!({ "one_way": link }),
-            _ => match to.filter(|_| *servers > 3 && target != "it") {
-                Some(peer) => json!({ "isolate": [target, peer] }),
+            _ => match to.filter(|_| *servers > 3) {
+                Some(peer) => json!({ "partition": [[target, peer], ["others"]] }),
                 None => json!({ "isolate": target }),
             },
         };
         Some((table, EndKey::For))
     }
 
+    fn has_leader(&self) -> bool {
+        self.space.entry().ranks.contains(&LEADER)
+    }
+
     fn family(&mut self) -> Option<&'static str> {
         let permitted = FAMILIES.iter().filter(|(name, _)| self.space.families.contains(name));
-        let weighted: Vec<_> =
-            permitted.flat_map(|(name, weight)| std::iter::repeat_n(*name, *weight)).collect();
-        self.rng.pick(&weighted).copied()
+        self.rng.weighted(permitted.copied())
     }
 
     /// A node of any role, but usually of the first.

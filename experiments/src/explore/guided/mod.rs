@@ -3,6 +3,7 @@
 mod corpus;
 mod coverage;
 mod faults;
+mod lineage;
 mod mutate;
 mod random;
 mod schedule;

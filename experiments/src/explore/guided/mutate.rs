@@ -18,7 +18,7 @@ const MAX_FAULTS: usize = 32;
 const SEEDS: u64 = 1_000_000_000;
 
 pub(super) fn next(space: &Space<'_>, corpus: &mut Corpus, rng: &mut Rng) -> Arc<Schedule> {
-    let parent = if rng.percent(NEW_PERCENT) { None } else { corpus.select(rng) };
+    let parent = if rng.percent(NEW_PERCENT) { None } else { corpus.select(space.heal, rng) };
     let mut schedule = match parent {
         None => generate(space, rng),
         Some((parent, step)) if rng.percent(85) => branch(space, parent, &step, rng),
@@ -43,12 +43,7 @@ fn generate(space: &Space<'_>, rng: &mut Rng) -> Schedule {
 }
 
 /// Keeps the run up to `step`, and changes what happens next.
-pub(super) fn branch(
-    space: &Space<'_>,
-    mut schedule: Schedule,
-    step: &Step,
-    rng: &mut Rng,
-) -> Schedule {
+fn branch(space: &Space<'_>, mut schedule: Schedule, step: &Step, rng: &mut Rng) -> Schedule {
     let now = step.at.0;
     if rng.percent(70) {
         schedule.faults.retain(|fault| fault.start <= now);

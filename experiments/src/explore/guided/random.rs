@@ -25,6 +25,15 @@ impl Rng {
         self.index(items.len()).map(|index| &items[index])
     }
 
+    pub(super) fn weighted<T: Copy>(
+        &mut self,
+        items: impl Iterator<Item = (T, usize)>,
+    ) -> Option<T> {
+        let repeated: Vec<T> =
+            items.flat_map(|(item, weight)| std::iter::repeat_n(item, weight)).collect();
+        self.pick(&repeated).copied()
+    }
+
     /// One of the names whose bit is set.
     pub(super) fn kind(&mut self, names: &[&'static str], bits: u64) -> Option<&'static str> {
         let set: Vec<_> = (0..names.len()).filter(|kind| bits >> kind.min(&63) & 1 == 1).collect();

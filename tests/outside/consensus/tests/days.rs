@@ -85,6 +85,17 @@ fn an_adapter_that_sends_before_it_writes_is_caught() {
     }
 }
 
+#[test]
+fn guided_search_works_without_cloning_nodes() {
+    let text =
+        day(include_str!("../scenarios/swarm.toml"), "raft-rs", "bug = \"send-before-persist\"");
+    let loaded = load_text(text.as_bytes(), &Request::of("guided"), OWN).expect("a scenario");
+    let result =
+        rehearsal::explore::Guided::default().runs(2_000).search(&loaded).expect("it runs");
+    let found = result.counterexample.expect("the bug is found");
+    assert_eq!(found.record.head.violations[0].kind, ViolationKind::Safety);
+}
+
 /// The libraries draw nothing and read no clock that reaches a run.
 #[test]
 fn equal_seeds_give_equal_runs() {
