@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use rehearsal_protocols_common::configuration::Members;
 use rehearsal_protocols_common::limits;
 use rehearsal_protocols_common::patience::orders;
+use rehearsal_sim::extension::Extension;
 use rehearsal_sim::protocol::{self, NodeId, Remark};
 use rehearsal_sim::random::Stream;
 use rehearsal_sim::skew::Drift;
@@ -14,6 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::raft::past::{self, Past};
 use crate::raft::plan::{ServerName, Step};
+use crate::raft::profile::ProfileConfig;
 
 /// Raft settings. "Section" refers to the Raft paper (Ongaro & Ousterhout 2014), and "thesis" to
 /// Ongaro's dissertation.
@@ -163,6 +165,10 @@ impl Default for Config {
 }
 
 impl protocol::Config for Config {
+    fn extension() -> Option<Extension<Config>> {
+        Some(Extension::of::<ProfileConfig>())
+    }
+
     fn review(&self, round_trip: Span) -> Vec<Remark> {
         let mut remarks = self.zeros();
         let SpanRange { lo, hi } = self.election_timeout;

@@ -93,10 +93,12 @@ mod operator;
 pub mod past;
 pub mod plan;
 pub mod probes;
+mod profile;
 mod quorum_index;
 mod removal;
 pub mod server;
 pub mod snapshot;
+mod ticker;
 
 use std::fmt;
 use std::sync::Arc;

@@ -130,6 +130,7 @@ impl<M: Machine> Server<M> {
         self.write_ballot(fx);
         self.rank = Rank::Candidate { votes: Vec::new() };
         self.wait_for_leader(fx);
+        self.reset_ticker(fx);
         fx.count("elections_started", 1);
 
         let term = self.current_term;
@@ -233,7 +234,7 @@ impl<M: Machine> Server<M> {
         fx.note(Event::BecameLeader { term: self.current_term, last_index, last_term });
         fx.count("elections", 1);
         fx.disarm(Timer::Election);
-        fx.arm(Timer::Heartbeat, fx.config().heartbeat);
+        self.arm_heartbeat(fx);
         // Clients ask again after an election. What they asked for may be in the log already.
         let pending = self.unapplied_requests();
         if !pending.is_empty() {

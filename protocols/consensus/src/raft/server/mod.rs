@@ -43,6 +43,7 @@ use crate::raft::log::{Command, Entry, Log};
 use crate::raft::plan::ServerName;
 use crate::raft::quorum_index::QuorumIndex;
 use crate::raft::snapshot::Snapshot;
+use crate::raft::ticker::Ticker;
 use crate::raft::{Bug, Fx, Message, OUTSIDER, Raft, Record, Timer, probes};
 use compaction::Transfer;
 use membership::Membership;
@@ -82,6 +83,8 @@ pub struct Server<M: Machine> {
     sending: BTreeMap<NodeId, Transfer<M>>,
     /// The timeout of a server that draws it only once, which is a planted bug.
     patience: Option<Span>,
+    /// The logical clock of the etcd profile. `None` if timers are exact.
+    ticker: Option<Ticker>,
 }
 
 /// What a server is in its current term (Figure 4).
@@ -128,6 +131,7 @@ impl<M: Machine> Server<M> {
             receiving: None,
             sending: BTreeMap::new(),
             patience: None,
+            ticker: Ticker::start(fx),
         };
         let is_damaged = mutant!(fx, Bug::DamageIgnored, damage(disk) > 0, false);
         if is_damaged {
@@ -180,8 +184,21 @@ impl<M: Machine> Server<M> {
     /// Sets the election timer anew. Each timeout is drawn afresh: servers that happened to wake up
     /// together would do so again and again (Section 5.2).
     fn wait_for_leader(&self, fx: &mut Fx<'_, M>) {
-        let timeout = fx.config().election_timeout;
-        fx.arm(Timer::Election, self.patience.map_or(timeout, SpanRange::from));
+        let fixed = self.patience.or(self.ticker.map(|ticker| ticker.election_timeout(fx.now())));
+        fx.arm(Timer::Election, fixed.map_or(fx.config().election_timeout, SpanRange::from));
+    }
+
+    /// With ticks, a new term or role restarts the election timer with a new random timeout.
+    fn reset_ticker(&mut self, fx: &mut Fx<'_, M>) {
+        if let Some(ticker) = &mut self.ticker {
+            ticker.randomize_timeout(fx);
+            self.wait_for_leader(fx);
+        }
+    }
+
+    fn arm_heartbeat(&self, fx: &mut Fx<'_, M>) {
+        let next_tick = self.ticker.map(|ticker| ticker.after(fx.now(), 1));
+        fx.arm(Timer::Heartbeat, next_tick.unwrap_or(fx.config().heartbeat));
     }
 
     /// Nothing: a leader that crashed is a follower. What stands here is the bug of forgetting that.
@@ -317,6 +334,7 @@ impl<M: Machine> Server<M> {
             self.current_term = term;
             self.voted_for = None;
             self.follow(None, fx);
+            self.reset_ticker(fx);
         }
         is_newer
     }
@@ -332,6 +350,9 @@ impl<M: Machine> Server<M> {
             fx.disarm(Timer::Heartbeat);
             self.wait_for_leader(fx);
             self.reads.clear(); // their clients ask again, somebody else
+        }
+        if !matches!(self.rank, Rank::Follower { .. }) {
+            self.reset_ticker(fx);
         }
         self.rank = Rank::Follower { leader };
     }

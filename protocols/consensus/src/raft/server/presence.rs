@@ -16,6 +16,7 @@ use rehearsal_protocols_common::machine::Machine;
 use rehearsal_sim::protocol::NodeId;
 
 use super::{Rank, Server};
+use crate::raft::ticker::election_ticks;
 use crate::raft::{Fx, probes};
 
 impl<M: Machine> Server<M> {
@@ -30,9 +31,13 @@ impl<M: Machine> Server<M> {
     /// long as a majority answers.
     pub(super) fn hears_leader(&self, fx: &Fx<'_, M>) -> bool {
         let shortest = fx.config().election_timeout.lo;
+        let lease = |heard| match self.ticker {
+            Some(ticker) => ticker.after(heard, election_ticks(fx.config()).start),
+            None => shortest,
+        };
         match &self.rank {
             Rank::Leader(leader) => leader.rounds.silence(fx.now()) < shortest,
-            _ => self.heard_leader.is_some_and(|heard| fx.now().since(heard) < shortest),
+            _ => self.heard_leader.is_some_and(|heard| fx.now().since(heard) < lease(heard)),
         }
     }
 

@@ -27,7 +27,7 @@ use super::transfer::Transfer;
 use super::{Rank, Server};
 use crate::raft::log::{Command, Entries, Entry};
 use crate::raft::quorum_index::QuorumIndex;
-use crate::raft::{Bug, Fx, Message, Record, Role, Timer, probes};
+use crate::raft::{Bug, Fx, Message, Record, Role, probes};
 
 /// What only a leader remembers; made anew by each election. The lists are indexed by server, which
 /// is by node, as servers are the first role.
@@ -145,7 +145,7 @@ impl<M: Machine> Server<M> {
         self.go_on_with_transfer(fx);
         self.begin_round(fx);
         self.send_to_all(fx);
-        fx.arm(Timer::Heartbeat, fx.config().heartbeat);
+        self.arm_heartbeat(fx);
     }
 
     /// Sends to every follower what it has not acknowledged, from the beginning, or nothing: to one
