@@ -6,9 +6,10 @@ use rehearsal_sim::time::{Span, SpanRange};
 use rehearsal_sim::view::View;
 
 use super::message::{Message, Status, Timer};
+use super::options::{HedgeDemand, Options};
 use super::service::Request;
 use super::slots::{Deadlines, Slots};
-use super::{Fx, Nodes};
+use super::{Demand, Fx, Nodes};
 
 /// What a client remembers.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -28,8 +29,12 @@ struct Asked {
     key: u64,
     size: u32,
     class: u8,
-    /// How long a backend of full speed works on it, however often it is sent.
+    /// The service time at full speed, which is the same for every retry.
     demand: Span,
+    /// The service time of a hedged copy.
+    hedge_demand: Span,
+    /// Whether any copy or attempt may have been executed without a response.
+    is_ambiguous: bool,
     /// How often it was tried again.
     retries: u32,
     /// How many copies may still be answered.
@@ -59,8 +64,29 @@ impl Client {
 
     pub(super) fn on_call(&mut self, call: CallId, request: Request, fx: &mut Fx<'_>) {
         let Request { key, size } = request;
-        let (class, demand) = draw_work(size, fx);
-        self.ask(Asked { call, key, size, class, demand, retries: 0, copies: 0 }, fx);
+        let config = fx.config();
+        let (class, distribution) = match config.shares() {
+            0 => (0, &config.demand),
+            shares => config.class_at(fx.pick(shares)),
+        };
+        // Both are sampled now, so that later requests do not depend on which ones are hedged.
+        let demand = service_time(distribution, size, fx);
+        let hedge_demand = match Options::of(fx).hedge_demand {
+            Some(HedgeDemand::Independent) => service_time(distribution, size, fx),
+            Some(HedgeDemand::Same) | None => demand,
+        };
+        let asked = Asked {
+            call,
+            key,
+            size,
+            class,
+            demand,
+            hedge_demand,
+            is_ambiguous: false,
+            retries: 0,
+            copies: 0,
+        };
+        self.ask(asked, fx);
     }
 
     fn ask(&mut self, asked: Asked, fx: &mut Fx<'_>) {
@@ -79,8 +105,9 @@ impl Client {
 
     fn send(&mut self, ticket: u64, fx: &mut Fx<'_>) {
         let Some(asked) = self.requests.get_mut(ticket) else { return };
+        let demand = if asked.copies == 0 { asked.demand } else { asked.hedge_demand };
         asked.copies += 1;
-        let Asked { demand, key, size, class, .. } = *asked;
+        let Asked { key, size, class, .. } = *asked;
         let Some(balancer) = self.balancers.nth(self.sent) else {
             return self.end(ticket, Status::Unavailable, fx);
         };
@@ -92,6 +119,7 @@ impl Client {
         let Message::Response { ticket, status } = message else { return };
         let Some(asked) = self.requests.get_mut(ticket) else { return };
         asked.copies -= 1;
+        asked.is_ambiguous |= status == Status::Unknown;
         if status == Status::Done || asked.copies == 0 {
             self.end(ticket, status, fx);
         }
@@ -104,7 +132,8 @@ impl Client {
 
     /// A try has ended: with an answer, or without.
     fn end(&mut self, ticket: u64, status: Status, fx: &mut Fx<'_>) {
-        let Some(asked) = self.requests.remove(ticket) else { return };
+        let Some(mut asked) = self.requests.remove(ticket) else { return };
+        asked.is_ambiguous |= status == Status::Unknown;
         let config = &fx.config().client;
         if status != Status::Done && asked.retries < config.retries {
             fx.count("client_retries", 1);
@@ -119,8 +148,8 @@ impl Client {
             asked.call,
             match status {
                 Status::Done => Outcome::Ok(()),
-                Status::Unavailable => Outcome::Failed,
-                Status::Unknown => Outcome::Unknown,
+                Status::Unavailable if !asked.is_ambiguous => Outcome::Failed,
+                Status::Unavailable | Status::Unknown => Outcome::Unknown,
             },
         );
     }
@@ -167,15 +196,9 @@ impl Client {
     }
 }
 
-/// The class of a request, and how long a backend of full speed works on it. Drawn here, and from this
-/// client's draws: whoever serves it, it takes as long.
-fn draw_work(size: u32, fx: &mut Fx<'_>) -> (u8, Span) {
-    let config = fx.config();
-    let (class, law) = match config.shares() {
-        0 => (0, &config.demand),
-        shares => config.class_at(fx.pick(shares)),
-    };
-    let drawn = fx.draw(law.sampler());
-    let by_size = u128::from(config.per_kilobyte.0) * u128::from(size) / 1_000;
-    (class, Span(drawn.saturating_add(u64::try_from(by_size).unwrap_or(u64::MAX))))
+/// Samples the service time at full speed of a request of `size` bytes.
+fn service_time(distribution: &Demand, size: u32, fx: &mut Fx<'_>) -> Span {
+    let sample = fx.draw(distribution.sampler());
+    let by_size = u128::from(fx.config().per_kilobyte.0) * u128::from(size) / 1_000;
+    Span(sample.saturating_add(u64::try_from(by_size).unwrap_or(u64::MAX)))
 }

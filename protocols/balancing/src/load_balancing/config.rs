@@ -2,6 +2,7 @@
 
 use rehearsal_protocols_common::limits;
 use rehearsal_protocols_common::station::StationConfig;
+use rehearsal_sim::extension::Extension;
 use rehearsal_sim::law::{Law, Sampler};
 use rehearsal_sim::protocol::{self, Remark};
 use rehearsal_sim::random::Stream;
@@ -9,6 +10,7 @@ use rehearsal_sim::time::{Span, SpanRange};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::options::Options;
 use super::policy::choices::MOST_CHOICES;
 use super::policy::view::HEAVIEST;
 use super::profile::Profile;
@@ -17,8 +19,9 @@ use super::profile::Profile;
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Config {
-    /// Product to emulate. Selects the implementation of `round_robin` and `least_connections`, and
-    /// the defaults that differ between HAProxy and nginx. Default "haproxy-2.6".
+    /// Product to emulate. Selects the implementation of `round_robin`, `least_connections`,
+    /// `hash_modulo` and `hash_ring`, and the defaults that differ between HAProxy and nginx.
+    /// Default "haproxy-2.6".
     pub profile: Profile,
     /// Load-balancing algorithm. Default "round_robin".
     pub policy: Policy,
@@ -71,11 +74,11 @@ pub struct Config {
     /// (`timeout server` in Debian's configuration), 60s for nginx (`proxy_read_timeout`).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub timeout: Option<Span>,
-    /// Maximum retries by a balancer after a backend refuses a request or, with nginx, times out.
+    /// Maximum retries by a balancer after a failed connection or, with nginx, a response timeout.
     /// Default 3 for HAProxy; nginx tries each backend once.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retries: Option<u32>,
-    /// Allow a refused request to be retried on another backend (HAProxy's `option redispatch`).
+    /// Allow a failed connection to be retried on another backend (HAProxy's `option redispatch`).
     /// Default false for HAProxy, true for nginx.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub redispatch: Option<bool>,
@@ -168,10 +171,10 @@ pub enum Policy {
     /// HAProxy's `random`: the least loaded of `choices` backends sampled from its hash ring, whose
     /// shares are slightly uneven.
     HaproxyRandom,
-    /// Modulo hashing of the request key (HAProxy's `hash-type map-based`).
+    /// Modulo hashing of the request key (HAProxy's `hash-type map-based`, nginx's `hash`).
     HashModulo,
-    /// Consistent hashing of the request key (HAProxy's `hash-type consistent`). Removing a backend
-    /// remaps only its own keys.
+    /// Consistent hashing of the request key (HAProxy's `hash-type consistent`, nginx's
+    /// `hash ... consistent`). Removing a backend remaps only its own keys.
     HashRing,
     /// Rendezvous hashing of the request key.
     HashRendezvous,
@@ -315,6 +318,12 @@ impl Config {
         self.weights.get(backend).copied().unwrap_or(1)
     }
 
+    /// Whether the policy is one of nginx's hashes. Only HAProxy's ring supports bounded loads.
+    pub(super) fn uses_nginx_hash(&self) -> bool {
+        let is_plain_ring = self.policy == Policy::HashRing && self.hash_balance_factor.is_none();
+        self.profile == Profile::Nginx122 && (self.policy == Policy::HashModulo || is_plain_ring)
+    }
+
     /// The shares of all classes together; zero where requests are alike.
     pub(super) fn shares(&self) -> u64 {
         self.classes.iter().map(|class| u64::from(class.share)).sum()
@@ -413,12 +422,17 @@ fn thousandths(speed: f64) -> f64 {
 }
 
 impl protocol::Config for Config {
+    fn extension() -> Option<Extension<Config>> {
+        Some(Extension::of::<Options>())
+    }
+
     fn review_cluster(&self, counts: &[u32]) -> Vec<Remark> {
         let [backends, balancers, ..] = *counts else { return Vec::new() };
         let entries = match self.policy {
-            // HAProxy's ring has 16 points per unit of weight.
             Policy::HashRing | Policy::HaproxyRandom => {
-                (0..backends as usize).map(|backend| 16 * self.weight(backend).min(HEAVIEST)).sum()
+                let points_per_weight = if self.uses_nginx_hash() { 160 } else { 16 };
+                let weights = (0..backends as usize).map(|n| self.weight(n).min(HEAVIEST));
+                weights.sum::<u32>().saturating_mul(points_per_weight)
             }
             Policy::HashMaglev => rehearsal_protocols_common::hashing::maglev::SMALL,
             _ => 0,

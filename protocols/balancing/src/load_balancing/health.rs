@@ -5,6 +5,7 @@ use rehearsal_sim::time::{LocalTime, Span};
 
 use super::balancer::Balancer;
 use super::message::{Event, Message, Timer};
+use super::options::Options;
 use super::policy::view::SCALE;
 use super::policy::{Picker, View};
 use super::{Bug, Fx};
@@ -18,6 +19,8 @@ pub struct Health {
     score: u32,
     is_up: bool,
     drains: bool,
+    /// Whether it has refused a connection since its last message.
+    pub(super) is_refusing: bool,
     /// The number of the last check, and whether its answer is awaited.
     check: u64,
     is_asked: bool,
@@ -38,6 +41,7 @@ impl Health {
             score: u32::MAX,
             is_up: true,
             drains: false,
+            is_refusing: false,
             check: 0,
             is_asked: false,
             asked: LocalTime(0),
@@ -74,6 +78,9 @@ impl Balancer {
         if mutant!(fx, Bug::DownStaysInList, true, !is_down) {
             self.view.admits(backend, is_usable);
             self.picker.policy().standing_changed(&self.view, backend);
+            if !is_usable && (self.rules.redispatch || !is_down) {
+                self.redistribute(backend, fx);
+            }
         }
         self.fill(backend, fx);
     }
@@ -125,7 +132,7 @@ impl Balancer {
         self.set_drains(backend, drains, fx);
         self.on_check(backend, true, fx);
         mutant!(fx, Bug::ScheduleBeginsAnew, (), {
-            self.picker = Picker::new(fx.config(), &self.view);
+            self.picker = Picker::with_options(fx.config(), Options::of(fx), &self.view);
         });
     }
 
@@ -135,9 +142,7 @@ impl Balancer {
         if is_asked && check == number {
             fx.disarm(Timer::NoHealth(backend as u32));
             self.on_check(backend, false, fx);
-            if self.view.carried(backend) > 0 {
-                self.lose(backend, asked, fx);
-            }
+            self.reset_connections(backend, asked, fx);
         }
     }
 

@@ -120,7 +120,7 @@ pub enum Timer {
     Queue,
     /// The first answer is late enough for a second copy.
     Hedge,
-    /// This request is tried again.
+    /// This request is retried, or its connection attempt continues.
     Retry(u64),
     /// This backend is checked.
     Check(u32),

@@ -22,8 +22,7 @@
 //! `profile.rs` and the policy files document each product's behaviour and its source. The client
 //! samples each request's service time, so all policies are compared on the same workload.
 //!
-//! Not modelled: connection setup (only a timeout or a health check detects a dead host), sticky
-//! sessions, backup servers, a separate balancer queue for each server.
+//! Not modelled: connection pools, sticky sessions and backup servers.
 
 #![allow(
     clippy::cast_possible_truncation,
@@ -38,6 +37,7 @@ mod config;
 mod health;
 mod invariants;
 mod message;
+mod options;
 pub mod policy;
 mod profile;
 mod service;
@@ -47,7 +47,7 @@ use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::invariant::Invariant;
 use rehearsal_sim::protocol::{
-    self, Boot, Input, Kinds, NodeId, Probe, Protocol, RoleInfo, explorable,
+    self, Boot, ConnectionEvent, Input, Kinds, NodeId, Probe, Protocol, RoleInfo, explorable,
 };
 use rehearsal_sim::view::View;
 
@@ -153,6 +153,7 @@ impl Protocol for LoadBalancing {
         "refusals",
         "broken",
         "timeouts",
+        "connect_timeouts",
         "queued",
         "unavailable",
         "overflows",
@@ -236,6 +237,21 @@ impl Protocol for LoadBalancing {
             (LoadBalancing::Backend(_), Input::Refused { .. })
             | (LoadBalancing::Backend(_) | LoadBalancing::Balancer(_), Input::Call { .. })
             | (_, Input::WriteFailed { .. }) => {}
+        }
+    }
+
+    fn connection(&mut self, peer: NodeId, event: ConnectionEvent, fx: &mut Fx<'_>) {
+        if let LoadBalancing::Balancer(balancer) = self
+            && let Some(backend) = balancer.backends.place(peer)
+        {
+            balancer.on_connection(backend, event, fx);
+        }
+    }
+
+    fn unreachable_timer(&self, kind: usize, quote: u64) -> Option<Timer> {
+        match (self, Message::KINDS[kind]) {
+            (LoadBalancing::Balancer(balancer), "Request") => balancer.unreachable_timer(quote),
+            _ => None,
         }
     }
 

@@ -5,6 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::config::{Config, Policy};
+use super::options::Options;
 
 /// The product whose behaviour and defaults the balancer emulates.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
@@ -51,7 +52,25 @@ pub struct Rules {
     pub max_fails: u32,
 }
 
+impl Rules {
+    /// Applies the timeouts that the scenario sets.
+    pub(super) fn with(self, options: &Options) -> Rules {
+        let connect = options.connect_timeout;
+        Rules {
+            turn_around: self.turn_around.min(connect.unwrap_or(self.turn_around)),
+            queue: self.queue.map(|default| options.queue_timeout.or(connect).unwrap_or(default)),
+            ..self
+        }
+    }
+}
+
 impl Profile {
+    /// The default connect timeout. Debian's HAProxy configuration has 5 s. nginx needs none,
+    /// because it handles connect and read timeouts alike and both default to 60 s.
+    pub(super) fn connect_timeout(self, rules: &Rules) -> Option<Span> {
+        (self == Profile::Haproxy26).then(|| Span::secs(5).min(rules.timeout))
+    }
+
     /// The rules of a product, and what the scenario says otherwise.
     pub fn rules(self, config: &Config) -> Rules {
         let rules = match self {

@@ -82,14 +82,21 @@ impl Ring {
     /// ones count as that.
     #[must_use]
     pub fn new(servers: &[Server]) -> Ring {
+        Ring::with_point_limits(servers, |_| u32::MAX)
+    }
+
+    /// Like [`Ring::new`], but the server at each position has at most `limit(position)` of its
+    /// points. HAProxy's `slowstart` adds a server's points gradually.
+    #[must_use]
+    pub fn with_point_limits(servers: &[Server], limit: impl Fn(usize) -> u32) -> Ring {
         let (mut circle, mut points) = (Vec::new(), Vec::new());
         let (mut before, mut total) = (0, 0);
         for (position, server) in servers.iter().enumerate() {
             let own = |weight: u32| weight.min(MAX_WEIGHT) * SCALE;
             let first = server.id.wrapping_mul(MAX_WEIGHT * SCALE);
-            let present = own(server.present_weight());
+            let present = own(server.present_weight()).min(limit(position));
             circle.extend((0..present).map(|i| (full_hash(first.wrapping_add(i)), position)));
-            points.push((before, own(server.weight)));
+            points.push((before, own(server.weight).min(limit(position))));
             // Servers that go down after the start stay in the sums of those behind them.
             before += own(server.weight);
             total += present;

@@ -209,6 +209,10 @@ impl HaproxyRoundRobin {
 
 impl Pick for HaproxyRoundRobin {
     fn pick(&mut self, view: &View, ask: &mut Ask<'_>) -> Option<usize> {
+        // A request that finds no server does not advance the round.
+        if self.next_length == 0 {
+            return None;
+        }
         let (mut chosen, mut avoided, mut passed_over) = (None, None, Vec::new());
         let mut has_turned = false;
         while chosen.is_none() {

@@ -7,8 +7,7 @@
 //! HAProxy's `random` is here, too: it draws a point on the ring of `hash-type consistent`, so that shares are
 //! those of the ring (for three equal servers 0.34, 0.29 and 0.37), and takes the better of several draws.
 //!
-//! Source: HAProxy 2.6, `backend.c` (`get_server_uh`, `get_server_rnd`) and `balance` in its manual. Not
-//! simulated: the queue of each server; who finds a backend full waits for any.
+//! Source: HAProxy 2.6, `backend.c` (`get_server_uh`, `get_server_rnd`) and `balance` in its manual.
 
 use rehearsal_protocols_common::digest;
 use rehearsal_protocols_common::hashing::haproxy::{Function, Ring};
@@ -17,8 +16,9 @@ use rehearsal_protocols_common::hashing::modulo::Modulo;
 use rehearsal_protocols_common::hashing::rendezvous::Rendezvous;
 use rehearsal_protocols_common::hashing::{Placement, Server};
 
-use super::view::View;
-use super::{Ask, Pick};
+use super::nginx_hash::NginxHash;
+use super::view::{SCALE, View};
+use super::{Ask, Config, Options, Pick};
 
 /// Where keys belong.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -27,6 +27,18 @@ enum Table {
     Ring(Ring),
     Rendezvous(Rendezvous),
     Maglev(Maglev),
+    Nginx(Box<NginxHash>),
+}
+
+impl Table {
+    fn new(view: &View, kind: Kind) -> Table {
+        match kind {
+            Kind::Modulo => Table::Modulo(Modulo::new(&servers(view))),
+            Kind::Ring => Table::Ring(ring(view)),
+            Kind::Rendezvous => Table::Rendezvous(Rendezvous::new(&warming_servers(view))),
+            Kind::Maglev => Table::Maglev(Maglev::new(&warming_servers(view), SMALL)),
+        }
+    }
 }
 
 /// Which table to make.
@@ -52,6 +64,21 @@ pub(super) fn servers(view: &View) -> Vec<Server> {
     (1..).zip(view.members()).map(server).collect()
 }
 
+/// Like [`servers`], but with the effective weights while any backend is in slow start.
+fn warming_servers(view: &View) -> Vec<Server> {
+    let mut servers = servers(view);
+    let weights = view.members().iter().map(|member| u32::from(member.weight));
+    if servers.iter().zip(weights.clone()).any(|(server, weight)| weight < server.weight * SCALE) {
+        servers.iter_mut().zip(weights).for_each(|(server, weight)| server.weight = weight);
+    }
+    servers
+}
+
+/// HAProxy's ring, on which a backend has one point per unit of effective weight.
+fn ring(view: &View) -> Ring {
+    Ring::with_point_limits(&servers(view), |number| view.members()[number].weight.into())
+}
+
 /// The state of a policy that goes by the key.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct ByKey {
@@ -59,55 +86,81 @@ pub struct ByKey {
     table: Table,
     /// `hash-balance-factor`: the most that a backend may have, in percent of an equal load.
     factor: Option<u32>,
+    function: Function,
+    avalanche: bool,
 }
 
 impl ByKey {
-    pub(super) fn new(view: &View, kind: Kind, factor: Option<u32>) -> ByKey {
-        let servers = servers(view);
-        let table = match kind {
-            Kind::Modulo => Table::Modulo(Modulo::new(&servers)),
-            Kind::Ring => Table::Ring(Ring::new(&servers)),
-            Kind::Rendezvous => Table::Rendezvous(Rendezvous::new(&servers)),
-            Kind::Maglev => Table::Maglev(Maglev::new(&servers, SMALL)),
+    pub(super) fn new(view: &View, kind: Kind, config: &Config, options: &Options) -> ByKey {
+        let table = if config.uses_nginx_hash() {
+            Table::Nginx(Box::new(NginxHash::new(view, kind == Kind::Ring, options)))
+        } else {
+            Table::new(view, kind)
         };
-        ByKey { kind, table, factor }
+        let (function, avalanche) = options.hash(config.policy);
+        ByKey { kind, table, factor: config.hash_balance_factor, function, avalanche }
+    }
+
+    /// The backend that HAProxy assigns, even if it is full. Its map-based hash cannot avoid a
+    /// backend that failed.
+    pub(in super::super) fn assign(&mut self, view: &View, ask: &Ask<'_>) -> Option<usize> {
+        match &self.table {
+            Table::Modulo(table) => table.owner(self.uri_hash(ask.key)),
+            _ => self.find(view, ask),
+        }
+    }
+
+    fn uri_hash(&self, key: u64) -> u64 {
+        self.function.of(Uri::of(key).bytes(), self.avalanche).into()
+    }
+
+    fn find(&mut self, view: &View, ask: &Ask<'_>) -> Option<usize> {
+        let mut fits = |number| !ask.avoids(number);
+        match self.table {
+            Table::Modulo(ref table) => table.find(self.uri_hash(ask.key), &mut fits),
+            Table::Ring(ref ring) => ring.find(self.uri_hash(ask.key), &mut |number| {
+                let slots = |factor| ring.slots(number, view.in_flight(), factor);
+                fits(number)
+                    && self.factor.is_none_or(|factor| view.carried(number) < slots(factor))
+            }),
+            Table::Rendezvous(ref table) => table.find(digest::of(&[ask.key]), &mut fits),
+            Table::Maglev(ref table) => table.find(digest::of(&[ask.key]), &mut fits),
+            Table::Nginx(ref mut table) => table.pick(view, ask),
+        }
     }
 }
 
-/// A key as a path, `/key17`, hashed as `balance uri` does.
-fn uri_hash(key: u64, avalanche: bool) -> u64 {
-    let mut text = *b"/key00000000000000000000";
-    let (mut digits, mut left) = (0, key);
-    while digits == 0 || left > 0 {
-        digits += 1;
-        text[24 - digits] = b'0' + (left % 10) as u8;
-        left /= 10;
+/// A key as the path that the products hash: `/key17`.
+pub(super) struct Uri {
+    text: [u8; 24],
+    length: usize,
+}
+
+impl Uri {
+    pub(super) fn of(mut key: u64) -> Uri {
+        let mut text = *b"/key00000000000000000000";
+        let length = 5 + key.checked_ilog10().unwrap_or(0) as usize;
+        for digit in text[4..length].iter_mut().rev() {
+            *digit += (key % 10) as u8;
+            key /= 10;
+        }
+        Uri { text, length }
     }
-    text.copy_within(24 - digits.., 4);
-    Function::Sdbm.of(&text[..4 + digits], avalanche).into()
+
+    pub(super) fn bytes(&self) -> &[u8] {
+        &self.text[..self.length]
+    }
 }
 
 impl Pick for ByKey {
     fn pick(&mut self, view: &View, ask: &mut Ask<'_>) -> Option<usize> {
-        let mut fits = |number| !ask.avoids(number);
-        let picked = match &self.table {
-            Table::Modulo(table) => table.find(uri_hash(ask.key, false), &mut fits),
-            Table::Ring(ring) => {
-                let all = view.in_flight();
-                ring.find(uri_hash(ask.key, true), &mut |number| {
-                    let has = view.carried(number);
-                    fits(number)
-                        && self.factor.is_none_or(|factor| has < ring.slots(number, all, factor))
-                })
-            }
-            Table::Rendezvous(table) => table.find(digest::of(&[ask.key]), &mut fits),
-            Table::Maglev(table) => table.find(digest::of(&[ask.key]), &mut fits),
-        };
-        picked.filter(|number| view.has_room(*number))
+        self.find(view, ask).filter(|number| view.has_room(*number))
     }
 
     fn standing_changed(&mut self, view: &View, _: usize) {
-        *self = ByKey::new(view, self.kind, self.factor);
+        if !matches!(self.table, Table::Nginx(_)) {
+            self.table = Table::new(view, self.kind);
+        }
     }
 }
 
@@ -120,7 +173,7 @@ pub struct HaproxyRandom {
 
 impl HaproxyRandom {
     pub(super) fn new(view: &View, draws: u32) -> HaproxyRandom {
-        HaproxyRandom { ring: Ring::new(&servers(view)), draws }
+        HaproxyRandom { ring: ring(view), draws }
     }
 }
 
@@ -141,6 +194,6 @@ impl Pick for HaproxyRandom {
     }
 
     fn standing_changed(&mut self, view: &View, _: usize) {
-        self.ring = Ring::new(&servers(view));
+        self.ring = ring(view);
     }
 }

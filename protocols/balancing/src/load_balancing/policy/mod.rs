@@ -15,6 +15,7 @@ mod latency;
 mod levels;
 mod lines;
 mod nginx;
+mod nginx_hash;
 pub(super) mod random;
 mod ranking;
 mod static_rr;
@@ -25,6 +26,7 @@ pub mod view;
 use rehearsal_sim::time::{LocalTime, Span};
 
 use super::config::{Config, Policy};
+use super::options::Options;
 
 pub use view::{Member, View};
 
@@ -106,8 +108,12 @@ pub enum Picker {
 impl Picker {
     /// The policy that a scenario asks for, at its beginning.
     pub fn new(config: &Config, view: &View) -> Picker {
+        Picker::with_options(config, Options::UNSET, view)
+    }
+
+    pub(super) fn with_options(config: &Config, options: &Options, view: &View) -> Picker {
         let d = config.choices as usize;
-        let by_key = |kind| Picker::ByKey(hash::ByKey::new(view, kind, config.hash_balance_factor));
+        let by_key = |kind| Picker::ByKey(hash::ByKey::new(view, kind, config, options));
         match config.profile.policy(config.policy) {
             Policy::RoundRobin | Policy::HaproxyRoundrobin => {
                 Picker::HaproxyRoundRobin(haproxy_roundrobin::HaproxyRoundRobin::new(view))

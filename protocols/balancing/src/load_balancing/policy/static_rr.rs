@@ -30,6 +30,10 @@ impl Pick for StaticRoundRobin {
     fn pick(&mut self, view: &View, ask: &mut Ask<'_>) -> Option<usize> {
         let list = self.list.entries();
         let length = list.len();
+        // HAProxy wraps the index only here, so it continues into a list that has grown.
+        if length > 0 && self.next >= length {
+            self.next = 0;
+        }
         let mut avoided = None;
         for ahead in 0..length {
             let place = (self.next + ahead) % length;
@@ -38,20 +42,17 @@ impl Pick for StaticRoundRobin {
                 continue;
             }
             if !ask.avoids(number) {
-                self.next = (place + 1) % length;
+                self.next = place + 1;
                 return Some(number);
             }
             avoided = Some(place);
         }
         let place = avoided?;
-        self.next = (place + 1) % length;
+        self.next = place + 1;
         Some(list[place])
     }
 
     fn standing_changed(&mut self, view: &View, _: usize) {
         self.list = Modulo::new(&servers(view));
-        if self.next >= self.list.entries().len() {
-            self.next = 0;
-        }
     }
 }

@@ -1,0 +1,83 @@
+//! HAProxy's queues, for requests that exceed `max_connections`.
+//!
+//! A hashed request waits in its backend's own queue. Under any other policy it waits in a shared
+//! queue for the first free slot.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use rehearsal_sim::mutant;
+
+use super::{Balancer, Bug, Fx, NOWHERE, Pending, State, Status, Timer};
+
+/// The tickets of queued requests, oldest first, by backend. [`NOWHERE`] is the shared queue.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct Queues {
+    by_backend: BTreeMap<u32, VecDeque<u64>>,
+    pub(super) total: usize,
+}
+
+impl Queues {
+    fn push(&mut self, backend: u32, ticket: u64) {
+        self.by_backend.entry(backend).or_default().push_back(ticket);
+        self.total += 1;
+    }
+
+    fn pop(&mut self, backend: u32) -> Option<u64> {
+        let ticket = self.by_backend.get_mut(&backend)?.pop_front()?;
+        self.total -= 1;
+        Some(ticket)
+    }
+}
+
+impl Balancer {
+    /// Queues a request for one backend, or for any.
+    pub(super) fn enqueue(&mut self, request: Pending, backend: Option<usize>, fx: &mut Fx<'_>) {
+        let backend = backend.map_or(NOWHERE, |backend| backend as u32);
+        let ticket = self.requests.insert(Pending { backend, state: State::Waiting, ..request });
+        self.queues.push(backend, ticket);
+        fx.count("queued", 1);
+        fx.gauge("balancer_queue", self.queues.total as i64);
+        let is_pending = |ticket| self.requests.has(ticket);
+        if let Some(span) = self.queue_waits.begin(fx.now(), ticket, is_pending) {
+            fx.arm(Timer::Queue, span);
+        }
+    }
+
+    /// Sends queued requests to a backend while it has free slots.
+    pub(in super::super) fn fill(&mut self, backend: usize, fx: &mut Fx<'_>) {
+        while self.queues.total > 0
+            && self.view.members()[backend].is_usable
+            && mutant!(fx, Bug::QueueIgnoresRoom, self.view.has_room(backend), true)
+            && let Some(request) = self.dequeue(backend as u32).or_else(|| self.dequeue(NOWHERE))
+        {
+            self.send(request, backend, false, fx);
+        }
+    }
+
+    /// Assigns the requests in an unusable backend's queue to other backends.
+    pub(in super::super) fn redistribute(&mut self, backend: usize, fx: &mut Fx<'_>) {
+        while let Some(request) = self.dequeue(backend as u32) {
+            fx.count("redispatches", 1);
+            self.dispatch(request, fx);
+        }
+    }
+
+    fn dequeue(&mut self, backend: u32) -> Option<Pending> {
+        self.requests.remove(self.queues.pop(backend)?)
+    }
+
+    pub(super) fn on_queue_timeout(&mut self, fx: &mut Fx<'_>) {
+        let now = fx.now();
+        while let Some(ticket) = self.queue_waits.over(now) {
+            if let Some(request) = self.requests.remove(ticket) {
+                let oldest = self.queues.pop(request.backend);
+                debug_assert_eq!(oldest, Some(ticket), "requests expire in queue order");
+                fx.count("unavailable", 1);
+                self.answer(&request, Status::Unavailable, fx);
+            }
+        }
+        if let Some(span) = self.queue_waits.next(now, |ticket| self.requests.has(ticket)) {
+            fx.arm(Timer::Queue, span);
+        }
+    }
+}
