@@ -23,6 +23,7 @@ mod negative_controls;
 mod newcomer;
 mod packages;
 mod prelude;
+mod products;
 mod properties;
 mod reference;
 mod rehearsals;

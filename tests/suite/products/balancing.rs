@@ -1,0 +1,137 @@
+//! Timing and outcomes of failed, queued and hedged requests.
+
+use rehearsal::sim::record::{Head, Judgement, RowKind};
+
+use super::traced;
+
+const LEASTCONN: &str = include_str!("../../cases/products/redispatch-leastconn.toml");
+const FIRST: &str = include_str!("../../cases/products/redispatch-first.toml");
+const MODULO: &str = include_str!("../../cases/products/redispatch-modulo.toml");
+const SILENT: &str = include_str!("../../cases/products/silent-host.toml");
+const SLOW_START: &str = include_str!("../../cases/products/slowstart.toml");
+
+/// The longest latency in tenths of a second.
+fn slowest(head: &Head) -> u64 {
+    head.latency_ns.max / 100_000_000
+}
+
+/// Thirty requests to three backends, with redispatch and these faults.
+fn with_faults(faults: &str, set: &[&str]) -> Head {
+    let (healthy, _) = SILENT.split_once("[[fault]]").unwrap();
+    traced(&format!("fault = [{faults}]\n{healthy}"), set).head
+}
+
+#[test]
+fn only_hashed_requests_wait_for_a_refusing_backend() {
+    for text in [LEASTCONN, FIRST] {
+        assert_eq!(traced(text, &[]).head.verdict, Judgement::Pass);
+    }
+    assert_eq!(traced(MODULO, &[]).head.verdict, Judgement::Fail);
+    for (policy, tenths) in [("haproxy_random", 0), ("power_of_d", 0), ("hash_ring", 20)] {
+        let head = traced(MODULO, &[&format!("load-balancing.policy={policy}")]).head;
+        assert_eq!((head.operations.ok, slowest(&head)), (30, tenths), "{policy}");
+    }
+}
+
+#[test]
+fn reordered_refusals_break_no_connections() {
+    let set = ["network.latency=1ms..200ms", "workload.stop=4s"];
+    let head = traced(FIRST, &set).head;
+    assert!(head.metrics["refusals"] > 70, "{:?}", head.metrics);
+    // Only requests sent within a round trip of the first refused one can count as broken.
+    assert!(head.metrics["broken"] <= 8, "{:?}", head.metrics);
+}
+
+#[test]
+fn an_unreachable_backend_costs_one_connect_timeout() {
+    assert_eq!(traced(SILENT, &[]).head.verdict, Judgement::Pass);
+    for fault in ["power_off = 'n1'", "crash = 'n1'", "partition = [['n1'], ['balancer1']]"] {
+        for network in ["network.latency=1ms", "network.bandwidth=1Gbit/s"] {
+            let set = ["network.refuse=false", network];
+            let head = with_faults(&format!("{{ at = '1ms', {fault} }}"), &set);
+            assert_eq!((head.operations.ok, slowest(&head)), (30, 50), "{fault}");
+            assert_eq!(head.metrics["connect_timeouts"], 10, "{fault}");
+        }
+    }
+}
+
+#[test]
+fn a_retransmission_reaches_a_host_that_returns() {
+    for (outage, tenths) in [("500ms", 10), ("2s", 30)] {
+        let fault = format!("{{ at = '1ms', power_off = 'n1', restart_after = '{outage}' }}");
+        let head = with_faults(&fault, &[]);
+        assert_eq!((head.operations.ok, slowest(&head), head.metrics["retries"]), (30, tenths, 0));
+    }
+}
+
+#[test]
+fn requests_fail_with_their_shared_connection() {
+    let set = ["network.connections=true", "load-balancing.demand=1s"];
+    let silent = with_faults("{ at = '1ms', power_off = 'n1' }", &set);
+    assert_eq!((silent.operations.ok, silent.metrics["connect_timeouts"]), (30, 10));
+    let crashed = with_faults("{ at = '2s', crash = 'n1' }", &set);
+    assert_eq!((crashed.metrics["broken"], crashed.metrics["timeouts"]), (9, 0));
+}
+
+#[test]
+fn a_slow_backend_is_not_subject_to_the_connect_timeout() {
+    let head = with_faults("{ at = '1ms', pause = 'n1', for = '20s' }", &[]);
+    assert_eq!((head.operations.ok, head.metrics["retries"]), (30, 0));
+}
+
+#[test]
+fn slow_start_limits_a_returning_backend() {
+    // HAProxy sent 27 and 34 of 1000 requests. The range is three standard deviations around 30.
+    for policy in ["haproxy_random", "hash_ring", "hash_rendezvous", "hash_maglev"] {
+        let record = traced(SLOW_START, &[&format!("load-balancing.policy={policy}")]);
+        let notes = record.trace.rows().filter(|row| row.kind == RowKind::Note);
+        let count = notes.filter(|row| row.text().starts_with("Dispatched { backend: n1")).count();
+        println!("{policy}: {count}");
+        assert!((14..=46).contains(&count), "{policy}: {count}");
+    }
+}
+
+#[test]
+fn redispatch_empties_the_queue_of_a_backend_that_is_marked_down() {
+    let failed = |redispatch| {
+        let set = [
+            "load-balancing.policy=hash_modulo",
+            "load-balancing.max_connections=1",
+            "load-balancing.checks.interval=2s",
+            redispatch,
+        ];
+        with_faults("{ at = '0s', pause = 'n1', for = '20s' }", &set).operations.failed
+    };
+    assert_eq!(failed("load-balancing.redispatch=true"), 0);
+    assert!(failed("load-balancing.redispatch=false") > 0);
+}
+
+#[test]
+fn a_rejected_retry_or_hedge_leaves_a_timed_out_request_unknown() {
+    let rejected_after_timeout = [
+        "cluster.backends=1",
+        "workload.stop=60ms",
+        "load-balancing.demand=10s",
+        "load-balancing.timeout=1s",
+        "load-balancing.max_connections=1",
+        "load-balancing.station.room=1",
+    ];
+    for client in ["load-balancing.client.retries=1", "load-balancing.client.hedge_after=500ms"] {
+        let head = with_faults("", &[&rejected_after_timeout[..], &[client]].concat());
+        assert_eq!((head.operations.unknown, head.metrics["overflows"]), (1, 1), "{client}");
+    }
+}
+
+#[test]
+fn hedging_shortens_the_tail_only_with_independent_demands() {
+    let text = "protocol = 'load-balancing'\nduration = '5s'\n\
+        workload = { rate = '1000/s', stop = '3s' }\n\
+        [load-balancing]\nstation.servers = 100\nclient.hedge_after = '20ms'\n\
+        demand.mixture = [{ share = 0.95, law = '1ms' }, { share = 0.05, law = '1s' }]";
+    let same = traced(text, &["load-balancing.hedge_demand=same"]).head;
+    let independent = traced(text, &["load-balancing.hedge_demand=independent"]).head;
+    assert_eq!(same.digest, traced(text, &[]).head.digest);
+    assert!(same.latency_ns.p99 >= 1_000_000_000);
+    // The hedge delay, four network hops and the service time.
+    assert_eq!(independent.latency_ns.p99 / 1_000_000, 25);
+}
