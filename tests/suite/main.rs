@@ -25,6 +25,7 @@ mod packages;
 mod prelude;
 mod products;
 mod properties;
+mod properties_files;
 mod reference;
 mod rehearsals;
 mod scenarios;
