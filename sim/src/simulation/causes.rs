@@ -21,7 +21,7 @@ pub(crate) struct Causes {
     /// The cause of the next row, where it was told in advance.
     told: Option<RowId>,
     /// The latest row, and the latest note.
-    latest: Option<RowId>,
+    pub(super) latest: Option<RowId>,
     note: Option<RowId>,
     /// The copies under way, by their address: the row that sent or made each.
     flights: BTreeMap<(u64, u64), RowId>,

@@ -113,7 +113,14 @@ impl<P: Protocol> Simulation<'_, P> {
         }
     }
 
-    /// A timer rings.
+    /// The message that was just dropped arms its sender's `unreachable_timer`.
+    pub(super) fn trace_armed_by_drop(&mut self, id: NodeId, timer: P::Timer) {
+        if let (Some(traced), Some(tracer)) = (&mut self.traced, &self.world.tracer) {
+            traced.armed[id.index()].insert(timer, tracer.causes.latest);
+        }
+    }
+
+    /// A timer fires.
     #[cold]
     #[inline(never)]
     pub(super) fn trace_timer(&mut self, id: NodeId, timer: P::Timer) {

@@ -212,6 +212,7 @@ impl<'a, P: Protocol> Engine<'a> for Simulation<'a, P> {
             && let Some(sender) = &self.nodes[at.from().index()].state
             && let Some(timer) = sender.unreachable_timer(at.kind(), quote)
         {
+            self.trace_armed_by_drop(at.from(), timer);
             self.arm(at.from(), timer, Span::ZERO.into());
         }
     }

@@ -79,6 +79,7 @@ fn fits(row: &Row<'_>, cause: &Row<'_>) -> bool {
         RowKind::Duplicate => {
             cause.kind == RowKind::Send && row.stream == cause.stream && row.nth == cause.nth
         }
+        RowKind::Timer if cause.kind == RowKind::Drop => here,
         RowKind::Call => here && cause.kind == RowKind::Reply,
         RowKind::Boot | RowKind::Fault | RowKind::Violation => true,
         RowKind::Send
