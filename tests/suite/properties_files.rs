@@ -9,7 +9,8 @@ use rehearsal::scenarios::{Loaded, Report, Request, load};
 fn loaded(file: &str, table: &str, set: &[String]) -> Result<Loaded, Report> {
     let folder = tempfile::tempdir().unwrap();
     let scenario = folder.path().join("a.toml");
-    let head = "protocol = 'kafka'\nduration = '1s'\n[kafka.broker]\nproperties = 'server.properties'";
+    let head =
+        "protocol = 'kafka'\nduration = '1s'\n[kafka.broker]\nproperties = 'server.properties'";
     fs::write(&scenario, format!("{head}\n{table}")).unwrap();
     fs::write(folder.path().join("server.properties"), file).unwrap();
     load(&Request { set, ..Request::of(scenario.to_str().unwrap()) }, CATALOG)
@@ -18,7 +19,8 @@ fn loaded(file: &str, table: &str, set: &[String]) -> Result<Loaded, Report> {
 #[test]
 fn the_command_line_overrides_the_table_which_overrides_the_file() {
     let partitions = |table, set: &[String]| {
-        let config = loaded("num.partitions=1\r\nnum.partitions : 2 ", table, set).unwrap().plan.config;
+        let config =
+            loaded("num.partitions=1\r\nnum.partitions : 2 ", table, set).unwrap().plan.config;
         config.0.downcast_ref::<Config>().unwrap().broker.num_partitions
     };
     assert_eq!(partitions("", &[]), 2);

@@ -39,18 +39,22 @@ pub(super) fn expectations(
         .collect();
     let mut all = Some(Vec::new());
     for at in super::items(desk, &Path::of("expect"))? {
-        let (applies, one) = (applies(desk, &at), one(desk, &invariants, setting, &at, duration));
-        match (applies.zip(one), &mut all) {
-            (Some((true, expectation)), Some(all)) => all.push(expectation),
-            (Some((false, _)), _) => {
-                let mut settings =
-                    desk.tree.at(&at.key("where")).and_then(Tree::table).into_iter().flatten();
-                let is_nested =
-                    settings.any(|(name, value)| !name.contains('.') && value.table().is_some());
-                let help = "quote a dotted setting, as in `\"network.loss\" = 0`, or the whole table must match";
-                let note = diagnose::unmatched_where(desk.site(&at.key("where")));
-                desk.say(note.help_if(is_nested.then(|| help.to_owned())));
+        let (applies, condition) = (applies(desk, &at), at.key("where"));
+        if applies == Some(false) {
+            let mut settings = desk.tree.at(&condition).and_then(Tree::table).into_iter().flatten();
+            let is_nested =
+                settings.any(|(name, value)| !name.contains('.') && value.table().is_some());
+            let help = "quote a dotted setting, as in `\"network.loss\" = 0`, or the whole table must match";
+            let note = diagnose::unmatched_where(desk.site(&condition));
+            desk.say(note.help_if(is_nested.then(|| help.to_owned())));
+            // It may name another protocol's metrics and invariants.
+            if desk.tree.at(&condition.key("protocol")).is_some() {
+                continue;
             }
+        }
+        match (applies.zip(one(desk, &invariants, setting, &at, duration)), &mut all) {
+            (Some((true, expectation)), Some(all)) => all.push(expectation),
+            (Some((false, _)), _) => {}
             _ => all = None,
         }
     }
