@@ -34,7 +34,7 @@ fn every_famous_demo_is_there() {
     let wanted: BTreeSet<String> = wanted.concat().into_iter().collect();
     let found: BTreeSet<String> = gallery().demos.into_iter().map(|demo| demo.id).collect();
     assert_eq!(found, wanted);
-    assert_eq!(found.len(), 54);
+    assert_eq!(found.len(), 55);
 }
 
 /// Checks the runs that change a scenario and should still pass. No other test covers them.
