@@ -18,6 +18,7 @@ pub const COMMANDS: &[(&str, &str, &str)] = &[
     ("fire", "NODE TIMER", "fires a pending timer"),
     ("advance", "DURATION", "advances the clock without firing timers"),
     ("sync", "NODE ..|all", "completes pending disk writes"),
+    ("sync-once", "NODE", "completes only the sync in progress; later writes stay pending"),
     ("fail", "NODE ..", "fails pending disk writes"),
     ("deliver", "MESSAGES ..|all", "delivers messages in the order they were sent"),
     ("drop", "MESSAGES ..|all", "drops messages in flight"),
@@ -35,6 +36,7 @@ pub const COMMANDS: &[(&str, &str, &str)] = &[
     ("terms", "[NODE ..]", "prints the term of each log entry"),
     ("disk", "NODE ..", "lists durable and unsynced records"),
     ("in-flight", "", "lists the messages in flight"),
+    ("check", "linearizable", "checks the calls so far, taking each command to last one second"),
     ("quietly", "COMMAND ..", "runs a command and prints only violations"),
 ];
 

@@ -261,7 +261,8 @@ impl Script {
                     "write key=value: `servers=3`, `raft.heartbeat=50ms`",
                 ));
             };
-            let section = if key.contains('.') { "" } else { "cluster." };
+            let is_path = key.contains('.') || ["bug", "seed"].contains(&key);
+            let section = if is_path { "" } else { "cluster." };
             set.push(format!("{section}{setting}"));
         }
         let text = format!("title = \"a script\"\nprotocol = \"{protocol}\"\nduration = \"1h\"\n");

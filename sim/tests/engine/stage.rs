@@ -171,7 +171,7 @@ fn who_is_up_hears_of_a_refusal() {
 
 const NONSENSE: &str = "
     > juggle
-    error: no command \"juggle\"; there are boot, call, fire, advance, sync, fail, deliver, drop, refuse, duplicate, settle, cut, heal, crash, restart, rot, wipe, show, logs, terms, disk, in-flight, quietly
+    error: no command \"juggle\"; there are boot, call, fire, advance, sync, sync-once, fail, deliver, drop, refuse, duplicate, settle, cut, heal, crash, restart, rot, wipe, show, logs, terms, disk, in-flight, check, quietly
     > boot n9
     error: no node \"n9\"; there are n1, n2, n3, client1
     > restart n2

@@ -1,11 +1,13 @@
 //! A simulation without time: every step waits for a command.
 
 mod describe;
+mod history;
 mod select;
 
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use self::history::{Intervals, Recording};
 use super::Simulation;
 use super::engine::{Actor, Engine};
 use super::network::CutShape;
@@ -26,15 +28,37 @@ const ROUNDS: usize = 1_000;
 /// workload and faults are not used.
 #[inline(never)]
 pub(crate) fn stage<P: Protocol>(plan: &Plan) -> Box<dyn Stage + '_> {
-    let mut simulation = Simulation::<P>::new(plan, plan.seed, usize::MAX);
-    simulation.world.by_hand = true;
-    // Where there is no time, clocks are right and nobody is slow.
-    simulation.nodes.iter_mut().for_each(|node| node.quirks = None);
-    Box::new(ByHand(Box::new(simulation), super::observed::run::<P>))
+    let mut simulation = Simulation::<P>::without_time(plan, usize::MAX);
+    simulation.book.keep_history();
+    Box::new(ByHand {
+        engine: Box::new(simulation),
+        intervals: Vec::new(),
+        observed_run: super::observed::run::<P>,
+    })
+}
+
+impl<'a, P: Protocol> Simulation<'a, P> {
+    /// Creates a simulation that schedules nothing and has no clock errors or processing delays.
+    pub(super) fn without_time(plan: &'a Plan, trace_rows: usize) -> Self {
+        let mut simulation = Self::new(plan, plan.seed, trace_rows);
+        simulation.world.by_hand = true;
+        for (node, planned) in simulation.nodes.iter_mut().zip(&plan.nodes) {
+            node.quirks = None;
+            // Only nodes with overrides look up their own settings and bugs.
+            if super::versions::has_own(planned) {
+                node.quirks();
+            }
+        }
+        simulation
+    }
 }
 
 /// A simulation that waits for commands.
-struct ByHand<'a>(Box<dyn Engine<'a> + 'a>, ObservedRun);
+struct ByHand<'a> {
+    engine: Box<dyn Recording<'a> + 'a>,
+    intervals: Intervals,
+    observed_run: ObservedRun,
+}
 
 impl Stage for ByHand<'_> {
     fn command(&mut self, words: &[&str]) -> Result<Vec<String>, String> {
@@ -42,8 +66,13 @@ impl Stage for ByHand<'_> {
             ["quietly", rest @ ..] if !rest.is_empty() => (true, rest),
             words => (false, words),
         };
-        let engine = &mut *self.0;
-        let result = catch_unwind(AssertUnwindSafe(|| engine.obey(words)));
+        self.engine
+            .stamp(SimTime::ZERO + Span::secs(self.engine.world().events), &mut self.intervals);
+        let checked = (words == ["check", "linearizable"])
+            .then(|| history::check(&mut *self.engine, &self.intervals));
+        let engine: &mut dyn Engine<'_> = &mut *self.engine;
+        let result =
+            catch_unwind(AssertUnwindSafe(|| checked.unwrap_or_else(|| engine.obey(words))));
         let said = match result {
             Ok(said) => said,
             Err(panic) => Ok(engine.dies_of(panic)),
@@ -60,11 +89,11 @@ impl Stage for ByHand<'_> {
     }
 
     fn violations(&self) -> &[Violation] {
-        &self.0.world().violations
+        &self.engine.world().violations
     }
 
     fn observed_run(&self) -> Option<ObservedRun> {
-        Some(self.1)
+        Some(self.observed_run)
     }
 }
 
@@ -83,6 +112,11 @@ impl<'a> dyn Engine<'a> + '_ {
                 self.world_mut().now = SimTime(now.ok_or("the clock ends after 584 years")?);
             }
             ("sync", names) if !names.is_empty() => self.sync_by_hand(names)?,
+            ("sync-once", [name]) => {
+                let id = self.node_called(name)?;
+                self.refuse(&[id], |node| !node.disk().is_syncing(), "has nothing to sync")?;
+                self.synced(id);
+            }
             ("deliver" | "drop", ["all"]) if self.parked().is_empty() => {
                 return Ok(self.show_flights());
             }
