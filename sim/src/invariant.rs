@@ -4,6 +4,7 @@ use std::any::Any;
 use std::borrow::Cow;
 use std::cell::{Ref, RefCell};
 use std::fmt;
+use std::hash::{Hash, Hasher};
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -59,6 +60,22 @@ pub trait Monitor<E> {
     fn finish(&mut self, _run: &mut Assessment) -> Result<(), Breach> {
         Ok(())
     }
+
+    /// Hashes everything that can affect whether later events violate the property, including ghost
+    /// state, and returns true. Exhaustive search merges executions that hash the same data, so omit
+    /// evidence counts. [`hashed`] does both steps.
+    ///
+    /// The default returns false. The search then distinguishes all sequences of events, which is
+    /// correct but visits many more states.
+    fn hash_state(&self, _hasher: &mut dyn Hasher) -> bool {
+        false
+    }
+}
+
+/// Implements [`Monitor::hash_state`]: `hashed((&self.leaders, self.term), hasher)`.
+pub fn hashed(state: impl Hash, mut hasher: &mut dyn Hasher) -> bool {
+    state.hash(&mut hasher);
+    true
 }
 
 /// How much a check examined.
@@ -125,6 +142,10 @@ impl<E, F: Fn(&E) -> bool, M: Monitor<E>> Monitor<E> for Counted<F, M> {
 
     fn finish(&mut self, run: &mut Assessment) -> Result<(), Breach> {
         self.monitor.finish(run)
+    }
+
+    fn hash_state(&self, hasher: &mut dyn Hasher) -> bool {
+        self.monitor.hash_state(hasher)
     }
 }
 
@@ -232,6 +253,12 @@ impl<G> Shared<G> {
 impl<G> Clone for Shared<G> {
     fn clone(&self) -> Shared<G> {
         Shared(Rc::clone(&self.0))
+    }
+}
+
+impl<G: Hash> Hash for Shared<G> {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        self.get().hash(hasher);
     }
 }
 

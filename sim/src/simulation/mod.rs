@@ -19,6 +19,8 @@ mod disks;
 mod engine;
 mod event;
 mod expectations;
+#[doc(hidden)]
+pub mod explore;
 mod faults;
 mod judge;
 mod leadership;

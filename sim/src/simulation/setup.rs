@@ -73,7 +73,7 @@ fn world(
     world
 }
 
-fn cluster(plan: &Plan, laws: &Compiled) -> Cluster {
+pub(super) fn cluster(plan: &Plan, laws: &Compiled) -> Cluster {
     let voters = plan.nodes.iter().filter(|node| node.role == 0).count();
     Cluster::new(laws.names.clone(), voters)
 }

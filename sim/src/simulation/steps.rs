@@ -115,7 +115,7 @@ impl<P: Protocol> Simulation<'_, P> {
 
     /// Runs the protocol's code on a node. What it records is in the buffer afterwards.
     #[inline(always)]
-    fn inside<R>(
+    pub(super) fn inside<R>(
         &mut self,
         id: NodeId,
         occasion: Occasion,

@@ -1,0 +1,168 @@
+//! Assigns consecutive IDs to distinct values, in order of first use.
+
+use std::hash::{BuildHasherDefault, Hash, Hasher};
+use std::ops::Index;
+
+use indexmap::{IndexMap, IndexSet};
+
+pub(super) type Map<K, V> = IndexMap<K, V, BuildHasherDefault<WordHasher>>;
+
+/// The memory of a map, without what its keys and values point to.
+pub(super) fn map_bytes<K, V>(map: &Map<K, V>) -> usize {
+    map.capacity() * (size_of::<(K, V)>() + INDEX_BYTES)
+}
+
+/// An `IndexMap` stores a hash, an index and a control byte for each entry.
+const INDEX_BYTES: usize = 18;
+
+/// A multiplicative hasher that also counts its input.
+#[derive(Default)]
+pub(super) struct WordHasher {
+    hash: u64,
+    words: usize,
+}
+
+impl Hasher for WordHasher {
+    #[inline]
+    fn write_u64(&mut self, word: u64) {
+        let product = (self.hash ^ word).wrapping_add(1).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+        self.hash = product ^ product >> 32;
+        self.words += 1;
+    }
+
+    #[inline]
+    fn write_u32(&mut self, word: u32) {
+        self.write_u64(word.into());
+    }
+
+    #[inline]
+    fn write(&mut self, bytes: &[u8]) {
+        let (words, rest) = bytes.as_chunks();
+        words.iter().for_each(|word| self.write_u64(u64::from_le_bytes(*word)));
+        if !rest.is_empty() {
+            self.write_u64(rest.iter().rfold(0, |word, byte| word << 8 | u64::from(*byte)));
+        }
+    }
+
+    #[inline]
+    fn finish(&self) -> u64 {
+        self.hash
+    }
+}
+
+/// Hashes an encoded state. The result is the same on every platform.
+#[inline]
+pub(super) fn hash_bytes(bytes: &[u8]) -> u64 {
+    let mut hasher = WordHasher::default();
+    hasher.write(bytes);
+    hasher.write_u64(bytes.len() as u64);
+    hasher.finish()
+}
+
+/// Records everything that is hashed, to compare values exactly through a `dyn Hasher`.
+#[derive(Default, PartialEq, Eq, Hash)]
+pub(super) struct Key(Vec<u8>);
+
+impl Key {
+    pub(super) fn of(value: &impl Hash) -> Key {
+        let mut key = Key::default();
+        value.hash(&mut key);
+        key
+    }
+}
+
+impl Hasher for Key {
+    fn write(&mut self, bytes: &[u8]) {
+        self.0.extend_from_slice(bytes);
+    }
+
+    fn write_u64(&mut self, word: u64) {
+        match u8::try_from(word) {
+            Ok(small) if small < u8::MAX => self.0.push(small),
+            _ => self.0.extend([u8::MAX].into_iter().chain(word.to_le_bytes())),
+        }
+    }
+
+    fn write_usize(&mut self, word: usize) {
+        self.write_u64(word as u64);
+    }
+
+    fn finish(&self) -> u64 {
+        hash_bytes(&self.0)
+    }
+}
+
+pub(super) struct Interner<T> {
+    values: IndexSet<T, BuildHasherDefault<WordHasher>>,
+    hashed_words: usize,
+}
+
+impl<T> Default for Interner<T> {
+    fn default() -> Self {
+        Interner { values: IndexSet::default(), hashed_words: 0 }
+    }
+}
+
+impl<T: Eq + Hash> Interner<T> {
+    #[inline(never)]
+    pub(super) fn intern(&mut self, value: T) -> u32 {
+        let (index, is_new) = self.values.insert_full(value);
+        if is_new {
+            let mut hasher = WordHasher::default();
+            self.values[index].hash(&mut hasher);
+            self.hashed_words += hasher.words;
+        }
+        u32::try_from(index).expect("the memory limit is reached first")
+    }
+
+    /// The values from the ID `first` on.
+    pub(super) fn since(&self, first: usize) -> impl Iterator<Item = &T> {
+        self.values[first..].iter()
+    }
+
+    /// Estimates a value's heap memory as three times the data that it hashes.
+    pub(super) fn bytes(&self) -> usize {
+        self.values.capacity() * (size_of::<T>() + INDEX_BYTES) + 3 * 8 * self.hashed_words
+    }
+}
+
+impl<T> Index<u32> for Interner<T> {
+    type Output = T;
+
+    fn index(&self, id: u32) -> &T {
+        &self.values[id as usize]
+    }
+}
+
+/// Interns by key, and keeps the first value for each key.
+pub(super) struct Representatives<V> {
+    keys: Interner<Key>,
+    values: Vec<V>,
+}
+
+impl<V> Representatives<V> {
+    pub(super) fn new() -> Self {
+        Representatives { keys: Interner::default(), values: Vec::new() }
+    }
+
+    pub(super) fn intern(&mut self, key: Key, value: V) -> u32 {
+        let id = self.keys.intern(key);
+        if id as usize == self.values.len() {
+            self.values.push(value);
+        }
+        id
+    }
+
+    pub(super) fn get(&self, id: u32) -> &V {
+        &self.values[id as usize]
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.values.len()
+    }
+
+    /// `heap` estimates the memory that one value points to.
+    pub(super) fn bytes(&self, heap: usize) -> usize {
+        self.keys.bytes() + self.len() * (size_of::<V>() + heap)
+    }
+}

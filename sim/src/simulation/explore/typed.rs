@@ -1,0 +1,296 @@
+//! Converts between IDs and a protocol's types, and calls its code.
+
+use std::cell::Cell;
+use std::hash::Hash;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use super::intern::{Interner, Key, Representatives};
+use super::monitors::Monitors;
+use super::node::{self, Envelope, Process, Status, Write};
+use super::{Coverage, Observed, Property};
+use crate::authoring::disk::discard_failed_boot;
+use crate::authoring::{Checks, ClusterState};
+use crate::check::{Budget, Verdict, linearizable};
+use crate::effects::{Effect, Recorded};
+use crate::history::{Call, CallId, History};
+use crate::plan::Plan;
+use crate::protocol::{Boot, Input, Kinds as _, NodeId, OperationOf, Protocol, ReplyOf, Survivor};
+use crate::random::Stream;
+use crate::service::{Ask, Outcome, Sequential as _, Service};
+use crate::simulation::node::OuterDraws;
+use crate::simulation::world::World;
+use crate::simulation::{Occasion, Simulation, setup};
+
+pub(super) trait Hashable:
+    Protocol<Message: Eq + Hash, Record: Eq + Hash, Event: Eq + Hash> + Clone + Eq + Hash
+{
+}
+impl<P> Hashable for P where
+    P: Protocol<Message: Eq + Hash, Record: Eq + Hash, Event: Eq + Hash> + Clone + Eq + Hash
+{
+}
+
+/// A call into the protocol, with interned arguments.
+#[derive(Clone, Copy)]
+pub(super) enum Request<'a> {
+    Boot(&'a [u32]),
+    Message(Envelope),
+    Timer(u32),
+    Call(CallId, u32),
+}
+
+/// Effects, each with whether it waits for the disk.
+type Effects = Vec<(node::Effect, bool)>;
+
+/// [`Typed`] without its type parameter.
+pub(super) trait Host {
+    fn world(&self) -> &World;
+    fn run(&mut self, process: &mut Process, request: Request<'_>) -> Result<Effects, Property>;
+    fn monitor(&mut self, monitors: u32, event: u32) -> Observed;
+    fn has_checks(&self) -> bool;
+    /// Evaluates the closure invariants. Also returns whether they read a node's state.
+    fn check(
+        &mut self,
+        checks: u32,
+        event: Option<u32>,
+        memories: &[Option<u32>],
+    ) -> (Observed, bool);
+    /// Returns an operation and whether it is read-only.
+    fn compose(&mut self, ask: &Ask) -> (u32, bool);
+    fn linearizable(&self, calls: &[Call<u32, u32>]) -> Verdict;
+    fn timer_name(&self, timer: u32) -> String;
+    fn coverage(&self) -> Coverage;
+    fn bytes(&self) -> usize;
+}
+
+/// A generous estimate for a random generator, or for the memory of a closure invariant.
+const BOXED_BYTES: usize = 512;
+
+pub(super) struct Typed<'a, P: Protocol> {
+    /// Provides each node's settings and `Effects`. Its clock never advances.
+    engine: Simulation<'a, P>,
+    check_budget: u64,
+    memories: Interner<P>,
+    messages: Interner<P::Message>,
+    timers: Interner<P::Timer>,
+    records: Interner<P::Record>,
+    operations: Interner<OperationOf<P>>,
+    replies: Interner<ReplyOf<P>>,
+    /// The first IDs are the nodes' unused streams.
+    streams: Representatives<(Stream, Option<Box<OuterDraws>>)>,
+    monitors: Monitors<P::Event>,
+    /// The closure invariants and the number of events that they have read.
+    checks: Representatives<(Checks<P>, u64)>,
+    exercised_checks: Vec<(&'static str, bool)>,
+}
+
+impl<'a, P: Hashable> Typed<'a, P> {
+    pub(super) fn new(plan: &'a Plan, check_budget: u64) -> Self {
+        let engine = Simulation::<P>::without_time(plan, 0);
+        let mut typed = Typed {
+            check_budget,
+            memories: Interner::default(),
+            messages: Interner::default(),
+            timers: Interner::default(),
+            records: Interner::default(),
+            operations: Interner::default(),
+            replies: Interner::default(),
+            streams: Representatives::new(),
+            monitors: Monitors::new(P::INVARIANTS, setup::cluster(plan, &engine.world.laws)),
+            checks: Representatives::new(),
+            exercised_checks: engine.checks.infos().map(|info| (info.name, false)).collect(),
+            engine,
+        };
+        let checks = (Checks::declared(), 0);
+        typed.checks.intern(Key::of(&checks), checks);
+        for index in 0..plan.nodes.len() {
+            typed.save_streams(index);
+        }
+        typed
+    }
+
+    fn save_streams(&mut self, index: usize) -> u32 {
+        let node = &self.engine.nodes[index];
+        let drawn =
+            (index, node.picks.drawn(), node.outer.as_ref().map(|outer| outer.picks.drawn()));
+        self.streams.intern(Key::of(&drawn), (node.picks.clone(), node.outer.clone()))
+    }
+
+    /// Returns the node's next in-memory state, and leaves its effects in the engine's buffer.
+    fn call_protocol(&mut self, process: &Process, request: Request<'_>) -> P {
+        let input = match request {
+            Request::Boot(records) => {
+                let intact = |record: &u32| Survivor::Intact(self.records[*record].clone());
+                let disk: Vec<_> = records.iter().map(intact).collect();
+                let boot = Boot { role: self.engine.roles[process.id.index()], disk: &disk };
+                let memory =
+                    self.engine.inside(process.id, Occasion::Boot, |_, fx| P::boot(boot, fx));
+                discard_failed_boot(&mut self.engine.buffer);
+                return memory;
+            }
+            Request::Message(Envelope { from, body, .. }) => {
+                Input::Message { from, body: self.messages[body].clone() }
+            }
+            Request::Timer(timer) => Input::Timer(self.timers[timer]),
+            Request::Call(id, operation) => {
+                Input::Call { id, operation: self.operations[operation].clone() }
+            }
+        };
+        let mut memory = self.memories[process.status.memory().expect("the node is up")].clone();
+        // The occasion only words a panic's message, which comes from the replay.
+        self.engine.inside(process.id, Occasion::Boot, |_, fx| memory.step(input, fx));
+        memory
+    }
+
+    fn intern_effects(&mut self, from: NodeId) -> Effects {
+        let mut effects = Vec::new();
+        for Recorded { effect, held } in self.engine.buffer.drain(..) {
+            let mut write = |keep, records: Vec<P::Record>| {
+                let records = records.into_iter().map(|one| self.records.intern(one)).collect();
+                node::Effect::Write(Write { keep, records })
+            };
+            let effect = match effect {
+                Effect::Send { to, body } => {
+                    let kind = body.kind();
+                    node::Effect::Send(Envelope {
+                        from,
+                        to,
+                        kind,
+                        body: self.messages.intern(body),
+                    })
+                }
+                Effect::Reply { call, outcome } => node::Effect::Reply(
+                    call,
+                    map_reply(outcome, |reply| self.replies.intern(reply)),
+                ),
+                Effect::Note(event) => {
+                    node::Effect::Note(self.monitors.events.intern((from, event)))
+                }
+                Effect::Arm { timer, .. } => node::Effect::Arm(self.timers.intern(timer)),
+                Effect::Disarm(timer) => node::Effect::Disarm(self.timers.intern(timer)),
+                Effect::Append(record) => write(usize::MAX, vec![record]),
+                Effect::Truncate { keep } => write(keep, Vec::new()),
+                Effect::Rewrite(records) => write(0, records),
+                Effect::Exit(_) => node::Effect::Exit,
+                Effect::Count { .. }
+                | Effect::Gauge { .. }
+                | Effect::Level { .. }
+                | Effect::Share { .. }
+                | Effect::Tell { .. }
+                | Effect::Connect(_)
+                | Effect::Close(_)
+                | Effect::Work(_)
+                | Effect::Done => continue,
+            };
+            effects.push((effect, held));
+        }
+        effects
+    }
+}
+
+impl<P: Hashable> Host for Typed<'_, P> {
+    fn world(&self) -> &World {
+        &self.engine.world
+    }
+
+    fn run(&mut self, process: &mut Process, request: Request<'_>) -> Result<Effects, Property> {
+        let node = &mut self.engine.nodes[process.id.index()];
+        node.incarnation = process.incarnation;
+        (node.picks, node.outer) = self.streams.get(process.streams).clone();
+        self.engine.buffer.clear();
+        let memory = catch_unwind(AssertUnwindSafe(|| self.call_protocol(process, request)))
+            .map_err(|_| "panicked")?;
+        process.status = Status::Up(self.memories.intern(memory));
+        process.streams = self.save_streams(process.id.index());
+        Ok(self.intern_effects(process.id))
+    }
+
+    fn monitor(&mut self, monitors: u32, event: u32) -> Observed {
+        self.monitors.read(monitors, event)
+    }
+
+    fn has_checks(&self) -> bool {
+        P::CHECKS.is_some()
+    }
+
+    fn check(
+        &mut self,
+        checks: u32,
+        event: Option<u32>,
+        memories: &[Option<u32>],
+    ) -> (Observed, bool) {
+        let mut next = self.checks.get(checks).clone();
+        let (checks, events) = &mut next;
+        *events += u64::from(event.is_some());
+        let note = event.map(|event| self.monitors.note(*events, event));
+        let reads_nodes = Cell::new(false);
+        let cluster = ClusterState {
+            roles: &self.engine.roles,
+            config: self.engine.versions.common.config,
+            state: &|node| {
+                reads_nodes.set(true);
+                memories[node.index()].map(|memory| &self.memories[memory])
+            },
+        };
+        if let Some((property, _)) = checks.evaluate(note.as_ref(), &cluster).first() {
+            return (Err(property.name), reads_nodes.get());
+        }
+        for ((_, evidence), (_, is_exercised)) in checks.evidence().zip(&mut self.exercised_checks)
+        {
+            *is_exercised |= evidence.count > 0;
+        }
+        (Ok(self.checks.intern(Key::of(&next), next)), reads_nodes.get())
+    }
+
+    fn compose(&mut self, ask: &Ask) -> (u32, bool) {
+        let operation = P::Service::compose(ask);
+        let is_read = <P::Service as Service>::Model::is_read(&operation);
+        (self.operations.intern(operation), is_read)
+    }
+
+    fn linearizable(&self, calls: &[Call<u32, u32>]) -> Verdict {
+        let typed = |Call { id, client, operation, called, ended, outcome }: Call<u32, u32>| {
+            let outcome = map_reply(outcome, |reply| self.replies[reply].clone());
+            Call {
+                id,
+                client,
+                operation: self.operations[operation].clone(),
+                called,
+                ended,
+                outcome,
+            }
+        };
+        let history = History { calls: calls.iter().cloned().map(typed).collect() };
+        linearizable::<P::Service>(&history, Budget { configurations: self.check_budget })
+    }
+
+    fn timer_name(&self, timer: u32) -> String {
+        format!("{:?}", self.timers[timer])
+    }
+
+    fn coverage(&self) -> Coverage {
+        Coverage {
+            properties: [&self.monitors.exercised[..], &self.exercised_checks].concat(),
+            is_random: self.streams.len() > self.engine.nodes.len(),
+            misses_bug: self.engine.versions.bugs().misses(),
+            undecided: None,
+        }
+    }
+
+    fn bytes(&self) -> usize {
+        self.memories.bytes()
+            + self.messages.bytes()
+            + self.records.bytes()
+            + self.streams.bytes(BOXED_BYTES)
+            + self.monitors.bytes()
+            + self.checks.bytes(BOXED_BYTES * self.exercised_checks.len())
+    }
+}
+
+fn map_reply<A, B>(outcome: Outcome<A>, convert: impl FnOnce(A) -> B) -> Outcome<B> {
+    match outcome {
+        Outcome::Ok(reply) => Outcome::Ok(convert(reply)),
+        Outcome::Failed => Outcome::Failed,
+        Outcome::Unknown => Outcome::Unknown,
+    }
+}
