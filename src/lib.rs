@@ -72,6 +72,8 @@ pub use rehearsal_experiments::{
     shrink_loaded, try_check,
 };
 
+#[doc(inline)]
+pub use rehearsal_experiments::exhaustive;
 pub use rehearsal_protocols as protocols;
 pub use rehearsal_reports as reports;
 pub use rehearsal_scenarios as scenarios;

@@ -55,6 +55,7 @@
 #![deny(missing_docs)]
 
 pub mod assertions;
+pub mod exhaustive;
 pub mod explore;
 #[cfg(feature = "prop")]
 pub mod prop;

@@ -17,6 +17,8 @@
 
 mod amounts;
 mod diagnose;
+#[doc(hidden)]
+pub mod exhaustive;
 mod faults_page;
 mod files;
 pub mod gallery;

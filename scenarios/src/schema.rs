@@ -81,6 +81,7 @@ pub(crate) fn complete_schema(catalog: &[Entry]) -> Value {
         ("node", nodes(&mut generator, catalog)),
         ("workload", workload(&mut generator, catalog)),
         ("swarm", swarm(&mut generator)),
+        ("exhaustive", object::<crate::exhaustive::ExhaustiveTable>(&mut generator)),
         ("fault", json!({ "type": "array", "items": fault(&mut generator) })),
         ("expect", json!({ "type": "array", "items": expect(&mut generator, catalog) })),
         ("matrix", matrix()),

@@ -9,6 +9,7 @@ mod check_inputs;
 mod chrome;
 mod contract;
 mod evidence;
+mod exhaustive;
 mod exit_codes;
 mod explore;
 mod export;

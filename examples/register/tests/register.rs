@@ -1,17 +1,17 @@
-//! The ABD register: every operation queries a majority, then stores its result on a majority.
+// The ABD register: every operation queries a majority, then stores its result on a majority.
 use rehearsal::authoring::*;
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 struct State(u64, Option<u64>); // A version and a value. Values are unique, so they break ties.
 message!(State);
 
-#[derive(Debug)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 enum Phase {
     Query(CallId, ReadWrite),
     Store(CallId, RegisterReply),
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Replica {
     state: State,
     rpc: Requests<State, Phase>,

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use rehearsal::authoring::*;
 
-pub static ENTRY: Entry = Entry::of::<Node>();
+pub static ENTRY: Entry = Entry::explorable::<Node>();
 
 /// A transaction's coordinator and sequence number.
 type Txn = (NodeId, usize);
@@ -41,7 +41,7 @@ enum Timer {
 }
 kinds!(Timer { in Retry(Retry), Begin });
 
-#[derive(Debug)]
+#[derive(Debug, PartialEq, Eq, Hash)]
 enum Event {
     Finished { txn: Txn, commit: bool },
 }

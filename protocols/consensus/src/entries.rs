@@ -5,14 +5,14 @@ use rehearsal_protocols_common::kv::KeyValue;
 use rehearsal_sim::catalog::Entry;
 
 /// The `raft` protocol.
-pub static RAFT: Entry = Entry::of::<crate::raft::Raft<KeyValue>>();
+pub static RAFT: Entry = Entry::explorable::<crate::raft::Raft<KeyValue>>();
 /// The `raft-log` protocol.
 pub static RAFT_LOG: Entry = Entry::of::<crate::raft::Raft<AppendLog>>();
 /// The `multi-paxos` protocol.
-pub static MULTI_PAXOS: Entry = Entry::of::<crate::multi_paxos::MultiPaxos<KeyValue>>();
+pub static MULTI_PAXOS: Entry = Entry::explorable::<crate::multi_paxos::MultiPaxos<KeyValue>>();
 /// The `multi-paxos-log` protocol.
 pub static MULTI_PAXOS_LOG: Entry = Entry::of::<crate::multi_paxos::MultiPaxos<AppendLog>>();
 /// The `paxos` protocol.
-pub static PAXOS: Entry = Entry::of::<crate::paxos::Paxos>();
+pub static PAXOS: Entry = Entry::explorable::<crate::paxos::Paxos>();
 /// The `naive-broadcast` protocol.
-pub static NAIVE_BROADCAST: Entry = Entry::of::<crate::naive_broadcast::NaiveBroadcast>();
+pub static NAIVE_BROADCAST: Entry = Entry::explorable::<crate::naive_broadcast::NaiveBroadcast>();

@@ -147,7 +147,8 @@ pub(crate) fn split_cure(message: &str) -> (&str, Option<&str>) {
 fn plain_words(expected: &str) -> String {
     match expected {
         "a boolean" => "`true` or `false`".into(),
-        "u8" | "u16" | "u32" | "u64" | "usize" => "a non-negative integer".into(),
+        "u8" => "an integer from 0 to 255".into(),
+        "u16" | "u32" | "u64" | "usize" => "a non-negative integer".into(),
         "i8" | "i16" | "i32" | "i64" => "an integer".into(),
         "f32" | "f64" => "a number".into(),
         "a map" => "a table".into(),

@@ -47,7 +47,7 @@ use crate::tree::{Path, Step};
 use crate::values::Names;
 
 /// The top-level tables and arrays of tables, excluding protocol tables.
-pub(crate) const SECTIONS: [&str; 15] = [
+pub(crate) const SECTIONS: [&str; 16] = [
     "cluster",
     "network",
     "topology",
@@ -59,6 +59,7 @@ pub(crate) const SECTIONS: [&str; 15] = [
     "node",
     "workload",
     "swarm",
+    "exhaustive",
     "fault",
     "expect",
     "matrix",

@@ -77,6 +77,7 @@ pub(crate) fn plan<'c>(
     let bugs = entry
         .zip(top.as_ref())
         .and_then(|(entry, top)| bugs(desk, entry, top.bug.as_ref(), &Path::of("bug")));
+    desk.read::<crate::exhaustive::ExhaustiveTable>(&Path::of("exhaustive"))?;
     let (top, entry, common) = (top?, entry?, common?);
     own?;
     let mut plan = Plan {

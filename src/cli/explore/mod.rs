@@ -1,6 +1,8 @@
 //! `rehearsal explore`: searches the executions of a scenario for a violation.
 
+mod exhaustive;
 mod guided;
+mod save;
 
 use std::path::PathBuf;
 
@@ -14,6 +16,8 @@ pub(super) use guided::runs;
 enum Strategy {
     /// Mutate the fault schedules that reach rare states
     Guided,
+    /// Check every execution within the bounds of the scenario's `exhaustive` table
+    Exhaustive,
 }
 
 /// Arguments of `explore`.
@@ -28,6 +32,8 @@ pub(crate) struct Args {
     /// Maximum number of runs of a guided search [default: 20000]
     #[arg(long, value_name = "N", value_parser = runs, allow_negative_numbers = true)]
     runs: Option<u64>,
+    #[command(flatten)]
+    exhaustive: exhaustive::Args,
     /// Number of threads (1 to 1024); does not affect results [default: all cores]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024))]
     jobs: Option<u16>,
@@ -43,6 +49,15 @@ pub(crate) struct Args {
 
 pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     match args.strategy {
+        Strategy::Guided if args.exhaustive.is_set() => Err(Failure::new(
+            "--max-depth and --max-memory do not apply to guided search",
+            "add --strategy exhaustive",
+        )),
+        Strategy::Exhaustive if args.runs.is_some() => Err(Failure::new(
+            "--runs does not apply to exhaustive search",
+            "limit the search with --max-depth or --max-memory",
+        )),
         Strategy::Guided => guided::main(catalog, args),
+        Strategy::Exhaustive => exhaustive::main(catalog, args),
     }
 }

@@ -4,8 +4,12 @@
 //! does. It also compares what learners say. State: the acceptors of each proposal, and the first value
 //! learned in each slot. Cost: one lookup an event.
 
+use std::hash::Hasher;
+
 use rehearsal_protocols_common::events::consensus::{Event, value_name};
-use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Invariant, Monitor, Note, Shared};
+use rehearsal_sim::invariant::{
+    Breach, Cluster, Evidence, Invariant, Monitor, Note, Shared, hashed,
+};
 use rehearsal_sim::protocol::NodeId;
 
 use super::ballot_name;
@@ -43,6 +47,10 @@ impl Monitor<Event> for Agreement {
 
     fn examined(&self) -> Option<Evidence> {
         Some(Evidence::new(self.examined, "decisions"))
+    }
+
+    fn hash_state(&self, hasher: &mut dyn Hasher) -> bool {
+        hashed((&self.tally, self.learned.sorted(|(value, _)| *value)), hasher)
     }
 
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {

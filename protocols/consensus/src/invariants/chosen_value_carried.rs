@@ -5,9 +5,13 @@
 //! also where luck keeps the second one from being chosen. State: the proposals of each slot. Cost: one
 //! lookup an event, and when a value is chosen a look at the slot's higher proposals, which are few.
 
+use std::hash::Hasher;
+
 use rehearsal_protocols_common::ballot::Ballot;
 use rehearsal_protocols_common::events::consensus::{Event, value_name};
-use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Invariant, Monitor, Note, Shared};
+use rehearsal_sim::invariant::{
+    Breach, Cluster, Evidence, Invariant, Monitor, Note, Shared, hashed,
+};
 
 use super::ballot_name;
 use super::tally::Tally;
@@ -58,6 +62,10 @@ impl Monitor<Event> for ChosenValueCarried {
 
     fn examined(&self) -> Option<Evidence> {
         Some(Evidence::new(self.examined, "chosen proposals"))
+    }
+
+    fn hash_state(&self, hasher: &mut dyn Hasher) -> bool {
+        hashed(&self.tally, hasher)
     }
 
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {

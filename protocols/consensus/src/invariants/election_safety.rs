@@ -4,9 +4,10 @@
 //! `elections` share a term. State: the leader of every term. Cost: one lookup an election.
 
 use std::collections::BTreeMap;
+use std::hash::Hasher;
 
 use rehearsal_protocols_common::events::consensus::Event;
-use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
+use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted, hashed};
 use rehearsal_sim::protocol::NodeId;
 
 /// The property.
@@ -40,6 +41,10 @@ struct ElectionSafety {
 impl Monitor<Event> for ElectionSafety {
     fn kinds(&self) -> &'static [&'static str] {
         &["BecameLeader"]
+    }
+
+    fn hash_state(&self, hasher: &mut dyn Hasher) -> bool {
+        hashed(&self.leaders, hasher)
     }
 
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {

@@ -4,8 +4,10 @@
 //!
 //! State: the slots that each node has decided in its present life. Cost: one lookup a decision.
 
+use std::hash::Hasher;
+
 use rehearsal_protocols_common::events::consensus::Event;
-use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
+use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted, hashed};
 
 use super::table::Table;
 
@@ -30,6 +32,10 @@ struct Integrity {
 impl Monitor<Event> for Integrity {
     fn kinds(&self) -> &'static [&'static str] {
         &["Restored", "FoundDamage", "Learned"]
+    }
+
+    fn hash_state(&self, hasher: &mut dyn Hasher) -> bool {
+        hashed(&self.decided, hasher)
     }
 
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {

@@ -4,8 +4,12 @@
 //! A value is chosen when a quorum has accepted it in one ballot, durably: an acceptance that a crash can
 //! take back is none. State: the acceptors of each proposal. Cost: one lookup an event.
 
+use std::hash::Hasher;
+
 use rehearsal_protocols_common::events::consensus::{Event, value_name};
-use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, Shared, counted};
+use rehearsal_sim::invariant::{
+    Breach, Cluster, Invariant, Monitor, Note, Shared, counted, hashed,
+};
 
 use super::tally::Tally;
 
@@ -32,6 +36,10 @@ struct LearnedWasChosen {
 impl Monitor<Event> for LearnedWasChosen {
     fn kinds(&self) -> &'static [&'static str] {
         &["Proposed", "Accepted", "Kept", "Learned"]
+    }
+
+    fn hash_state(&self, hasher: &mut dyn Hasher) -> bool {
+        hashed(&self.tally, hasher)
     }
 
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {

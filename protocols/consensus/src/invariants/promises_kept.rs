@@ -4,9 +4,11 @@
 //! A promise binds across restarts. State: the highest durable promise of each node, for all slots and
 //! slot by slot. Cost: two lookups an event.
 
+use std::hash::Hasher;
+
 use rehearsal_protocols_common::ballot::Ballot;
 use rehearsal_protocols_common::events::consensus::Event;
-use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
+use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted, hashed};
 
 use super::ballot_name;
 use super::table::Table;
@@ -33,6 +35,10 @@ struct PromisesKept {
 impl Monitor<Event> for PromisesKept {
     fn kinds(&self) -> &'static [&'static str] {
         &["Promised", "Accepted"]
+    }
+
+    fn hash_state(&self, hasher: &mut dyn Hasher) -> bool {
+        hashed(&self.promised, hasher)
     }
 
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {

@@ -6,9 +6,11 @@
 //! State: one canonical sequence that every server advances along, each index exactly once. A
 //! restart takes a server back to the beginning, or to its snapshot. Cost: one comparison an entry.
 
+use std::hash::Hasher;
+
 use rehearsal_protocols_common::digest;
 use rehearsal_protocols_common::events::consensus::{Base, Event, value_name};
-use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
+use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted, hashed};
 use rehearsal_sim::protocol::NodeId;
 
 use super::before;
@@ -42,6 +44,10 @@ struct StateMachineSafety {
 impl Monitor<Event> for StateMachineSafety {
     fn kinds(&self) -> &'static [&'static str] {
         &["FoundDamage", "Restored", "Installed", "Applied"]
+    }
+
+    fn hash_state(&self, hasher: &mut dyn Hasher) -> bool {
+        hashed((&self.canonical, &self.last_applied), hasher)
     }
 
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {

@@ -1,7 +1,9 @@
 //! What observers remember by number, of a slot or a digest.
 //!
-//! A hash table: it answers in constant time however long a run is. Nothing walks through it, so its
-//! order reaches nobody.
+//! A hash table: it answers in constant time however long a run is. It can only be listed in key
+//! order, so its layout affects no result.
+
+use std::hash::{Hash, Hasher};
 
 /// Values by number.
 #[derive(Clone, Debug)]
@@ -18,7 +20,22 @@ impl<V> Default for Table<V> {
     }
 }
 
+impl<V: Hash> Hash for Table<V> {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        self.sorted(|value| value).hash(hasher);
+    }
+}
+
 impl<V> Table<V> {
+    /// A projection of each value, by key.
+    pub(crate) fn sorted<'a, T>(&'a self, project: impl Fn(&'a V) -> T) -> Vec<(u64, T)> {
+        let mut sorted: Vec<(u64, T)> = Vec::new();
+        for (key, value) in self.places.iter().flatten() {
+            sorted.insert(sorted.partition_point(|(other, _)| other < key), (*key, project(value)));
+        }
+        sorted
+    }
+
     /// The place of a number, or the free one that it would take. There must be places.
     fn place(&self, key: u64) -> usize {
         let last = self.places.len() - 1;

@@ -1,6 +1,9 @@
 //! A ghost that counts acceptances: it knows what is chosen from the moment at which it is, whoever may
 //! find out later.
 
+use std::collections::BTreeSet;
+use std::hash::{Hash, Hasher};
+
 use rehearsal_protocols_common::ballot::Ballot;
 use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_sim::invariant::{Ghost, Note};
@@ -16,6 +19,13 @@ pub(super) struct Tally {
     pub(super) news: Option<(u64, Ballot, u64)>,
 }
 
+/// Omits `news`, which the next event replaces, and the order of proposals.
+impl Hash for Tally {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        self.slots.sorted(|slot| (BTreeSet::from_iter(&slot.proposals), slot.chosen)).hash(hasher);
+    }
+}
+
 /// What is known of one slot.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Slot {
@@ -26,7 +36,7 @@ pub(super) struct Slot {
 }
 
 /// A proposal, as observers see it.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct Proposal {
     pub(super) ballot: Ballot,
     pub(super) value: u64,
@@ -36,7 +46,7 @@ pub(super) struct Proposal {
 }
 
 /// Who accepted a proposal: a bit each, and a list of those whose numbers are too high for that.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 struct Acceptors {
     low: u64,
     high: Vec<NodeId>,

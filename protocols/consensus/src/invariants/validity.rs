@@ -4,8 +4,10 @@
 //! Judged when a proposer asks acceptors, and when an acceptor accepts: each value must have come from a
 //! client. State: the digests of what clients asked for. Cost: one lookup a proposal.
 
+use std::hash::Hasher;
+
 use rehearsal_protocols_common::events::consensus::{Event, NOOP, value_name};
-use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
+use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted, hashed};
 
 use super::table::Table;
 
@@ -38,6 +40,10 @@ struct Validity {
 impl Monitor<Event> for Validity {
     fn kinds(&self) -> &'static [&'static str] {
         &["Requested", "Proposed", "Accepted", "Learned"]
+    }
+
+    fn hash_state(&self, hasher: &mut dyn Hasher) -> bool {
+        hashed(&self.known, hasher)
     }
 
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {

@@ -8,9 +8,12 @@
 //! each term. Cost: one step an answer, one comparison for each term an election.
 
 use std::collections::BTreeMap;
+use std::hash::Hasher;
 
 use rehearsal_protocols_common::events::consensus::Event;
-use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Invariant, Monitor, Note, Shared};
+use rehearsal_sim::invariant::{
+    Breach, Cluster, Evidence, Invariant, Monitor, Note, Shared, hashed,
+};
 use rehearsal_sim::protocol::NodeId;
 
 use super::mirror::Mirror;
@@ -65,6 +68,10 @@ impl Monitor<Event> for AcknowledgedSurvive {
 
     fn examined(&self) -> Option<Evidence> {
         Some(Evidence::new(self.examined, "leader logs"))
+    }
+
+    fn hash_state(&self, hasher: &mut dyn Hasher) -> bool {
+        hashed((&self.mirror, &self.leads, &self.acknowledged), hasher)
     }
 
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {

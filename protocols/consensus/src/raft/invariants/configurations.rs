@@ -6,7 +6,7 @@ use rehearsal_sim::invariant::{Cluster, Note};
 use rehearsal_sim::protocol::NodeId;
 
 /// The configuration of each node. A node that never says counts by all nodes of the first role.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Configurations {
     of: Vec<Configuration>,
     /// The last one reported. Nodes share this copy, so comparing them takes constant time.

@@ -12,8 +12,12 @@
 //! logs, and the configuration of each node. Cost: nothing for most events; for a change of the
 //! configuration, a step for each node.
 
+use std::hash::Hasher;
+
 use rehearsal_protocols_common::events::consensus::Event;
-use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Invariant, Monitor, Note, Shared};
+use rehearsal_sim::invariant::{
+    Breach, Cluster, Evidence, Invariant, Monitor, Note, Shared, hashed,
+};
 use rehearsal_sim::protocol::NodeId;
 
 use super::configurations::Configurations;
@@ -104,6 +108,10 @@ impl Monitor<Event> for ConfigurationsMeet {
 
     fn examined(&self) -> Option<Evidence> {
         Some(Evidence::new(self.examined, "configurations"))
+    }
+
+    fn hash_state(&self, hasher: &mut dyn Hasher) -> bool {
+        hashed((&self.mirror, &self.configurations, &self.committed, &self.takes_part), hasher)
     }
 
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {

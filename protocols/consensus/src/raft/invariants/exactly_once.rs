@@ -4,8 +4,10 @@
 //! A command's digest holds its session and its serial, so no two operations share one. State: for each
 //! command that took effect, where. Cost: one lookup an entry.
 
+use std::hash::Hasher;
+
 use rehearsal_protocols_common::events::consensus::{Event, value_name};
-use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
+use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted, hashed};
 
 use crate::invariants::table::Table;
 
@@ -34,6 +36,10 @@ struct ExactlyOnce {
 impl Monitor<Event> for ExactlyOnce {
     fn kinds(&self) -> &'static [&'static str] {
         &["Applied"]
+    }
+
+    fn hash_state(&self, hasher: &mut dyn Hasher) -> bool {
+        hashed(&self.places, hasher)
     }
 
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {

@@ -5,8 +5,10 @@
 //! `ClientRequest`, the only action by which a leader changes its log. State: each leader's last
 //! index. Cost: one comparison an entry.
 
+use std::hash::Hasher;
+
 use rehearsal_protocols_common::events::consensus::Event;
-use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Invariant, Monitor, Note};
+use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Invariant, Monitor, Note, hashed};
 
 /// The property.
 pub const INVARIANT: Invariant<Event> = Invariant {
@@ -34,6 +36,10 @@ impl Monitor<Event> for LeaderAppendOnly {
 
     fn examined(&self) -> Option<Evidence> {
         Some(Evidence::new(self.examined, "appended entries"))
+    }
+
+    fn hash_state(&self, hasher: &mut dyn Hasher) -> bool {
+        hashed(&self.leading, hasher)
     }
 
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {

@@ -11,10 +11,13 @@
 //! committed entry. Majorities are those of the configuration that the term's leader uses.
 
 use std::collections::BTreeMap;
+use std::hash::Hasher;
 
 use rehearsal_protocols_common::configuration::Configuration;
 use rehearsal_protocols_common::events::consensus::Event;
-use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Invariant, Monitor, Note, Shared};
+use rehearsal_sim::invariant::{
+    Breach, Cluster, Evidence, Invariant, Monitor, Note, Shared, hashed,
+};
 use rehearsal_sim::protocol::NodeId;
 
 use super::configurations::Configurations;
@@ -152,6 +155,22 @@ impl Monitor<Event> for LeaderCompleteness {
 
     fn examined(&self) -> Option<Evidence> {
         Some(Evidence::new(self.committed.len() as u64, "committed entries"))
+    }
+
+    fn hash_state(&self, hasher: &mut dyn Hasher) -> bool {
+        hashed(
+            (
+                &self.mirror,
+                &self.committed,
+                &self.committed_in,
+                &self.stored,
+                &self.leader,
+                &self.configurations,
+                &self.tenures,
+                &self.quorum,
+            ),
+            hasher,
+        )
     }
 
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {

@@ -6,9 +6,12 @@
 //! index and term. Cost: one comparison an entry, instead of all pairs of logs.
 
 use std::collections::BTreeMap;
+use std::hash::Hasher;
 
 use rehearsal_protocols_common::events::consensus::Event;
-use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, Shared, counted};
+use rehearsal_sim::invariant::{
+    Breach, Cluster, Invariant, Monitor, Note, Shared, counted, hashed,
+};
 use rehearsal_sim::protocol::NodeId;
 
 use super::mirror::{Cell, Mirror};
@@ -79,6 +82,10 @@ impl LogMatching {
 impl Monitor<Event> for LogMatching {
     fn kinds(&self) -> &'static [&'static str] {
         &["Restored", "FoundDamage", "Installed", "Truncated", "Appended", "Snapshotted"]
+    }
+
+    fn hash_state(&self, hasher: &mut dyn Hasher) -> bool {
+        hashed((&self.mirror, &self.first, &self.others), hasher)
     }
 
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {

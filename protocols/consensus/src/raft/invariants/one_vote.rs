@@ -4,8 +4,10 @@
 //! TLA+: `votedFor` changes in `UpdateTerm` only, once it is set. What is judged is the promise: the vote
 //! as it is noted when it is durable. State: each node's latest vote. Cost: one comparison a vote.
 
+use std::hash::Hasher;
+
 use rehearsal_protocols_common::events::consensus::{Base, Event};
-use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
+use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted, hashed};
 use rehearsal_sim::protocol::NodeId;
 
 /// The property.
@@ -29,6 +31,10 @@ struct OneVote {
 impl Monitor<Event> for OneVote {
     fn kinds(&self) -> &'static [&'static str] {
         &["VoteGranted", "Restored"]
+    }
+
+    fn hash_state(&self, hasher: &mut dyn Hasher) -> bool {
+        hashed(&self.votes, hasher)
     }
 
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {

@@ -5,8 +5,10 @@
 //! State: per node the latest term that it let others know, and its commit index. Cost: one comparison
 //! an event.
 
+use std::hash::Hasher;
+
 use rehearsal_protocols_common::events::consensus::{Base, Event};
-use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
+use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted, hashed};
 
 /// The property.
 pub const INVARIANT: Invariant<Event> = Invariant {
@@ -44,6 +46,10 @@ impl Monitor<Event> for TermsGrow {
             "Committed",
             "Installed",
         ]
+    }
+
+    fn hash_state(&self, hasher: &mut dyn Hasher) -> bool {
+        hashed((&self.terms, &self.commits), hasher)
     }
 
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {

@@ -1,0 +1,147 @@
+//! How the model checker reads a scenario: its bounds, and the settings that it does not apply.
+
+use rehearsal_sim::random::Chance;
+use rehearsal_sim::simulation::explore::Bounds;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::Value;
+
+use crate::{Loaded, toml_text};
+
+/// Bounds on each execution of `rehearsal explore --strategy exhaustive`, summed over all nodes. Other
+/// subcommands do not use this table.
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ExhaustiveTable {
+    /// Maximum number of client operations. Each can be of any kind in the workload's `mix`, on any
+    /// client. There are none without a `[workload]`.
+    #[schemars(extend("default" = 2))]
+    calls: Option<u8>,
+    /// Maximum number of operations pending on one client.
+    #[schemars(extend("default" = 1))]
+    concurrency: Option<u8>,
+    /// Number of keys that operations choose from.
+    #[schemars(extend("default" = 1))]
+    keys: Option<u8>,
+    /// Maximum number of timers that fire.
+    #[schemars(extend("default" = 1))]
+    timers: Option<u8>,
+    /// Maximum number of crashes. A crashed node can restart at any later step. Restarting a process
+    /// that exited on its own also counts as a crash.
+    #[schemars(extend("default" = 1))]
+    crashes: Option<u8>,
+    /// Maximum number of additional deliveries of messages. Defaults to 1 if the network duplicates
+    /// messages, and to 0 otherwise.
+    duplicates: Option<u8>,
+    /// Maximum number of messages dropped from FIFO links; other links can lose any number. Defaults to
+    /// 1 if the network sets `loss`, and to 0 otherwise.
+    drops: Option<u8>,
+}
+
+/// Settings that the model applies, or that do not affect a run.
+const APPLIED: &str =
+    "title protocol seed extends matrix theory exhaustive expect network.order workload.mix";
+/// Durations and probabilities. The model covers each of their outcomes within the bounds.
+const ABSTRACTED: &str = "duration heal ends_on supervisor topology disk.sync_latency disk.damage \
+    processor.step processor.cost processor.cores processor.cold_start \
+    network.latency network.loss network.duplicate \
+    network.corrupt network.burst network.bandwidth network.queue network.sharing network.link \
+    workload.rate workload.arrivals workload.pattern workload.recorded workload.think workload.users \
+    workload.keys workload.hot workload.start workload.stop";
+
+/// A scenario's settings for model checking.
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct Settings {
+    /// The `[exhaustive]` table with its defaults.
+    pub bounds: Bounds,
+    /// The keys that nondeterministic choices replace.
+    pub abstracted: Vec<String>,
+    /// The keys that enable behaviour outside the model.
+    pub unsupported: Vec<String>,
+    /// The overrides that recreate the cluster in a script: `KEY=VALUE` without whitespace.
+    pub overrides: Vec<String>,
+}
+
+impl Settings {
+    /// Classifies every key of a scenario.
+    pub fn of(loaded: &Loaded) -> Settings {
+        let mut settings = Settings { bounds: bounds(loaded), ..Settings::default() };
+        for (key, value) in entries(&loaded.whole) {
+            if key == "node" {
+                for (node, table) in entries(value) {
+                    for (key, value) in entries(table) {
+                        settings.add(loaded.entry.name, &format!("node.{node}."), key, value);
+                    }
+                }
+            } else {
+                settings.add(loaded.entry.name, "", key, value);
+            }
+        }
+        settings
+    }
+
+    fn add(&mut self, protocol: &str, prefix: &str, key: &str, value: &Value) {
+        let is_in = |list: &str| list.split(' ').any(|listed| listed == key);
+        let is_off =
+            *value == false || *value == 0.0 || value.as_array().is_some_and(Vec::is_empty);
+        let section = key.split('.').next().unwrap_or(key);
+        if key == protocol || is_in("cluster network workload disk processor") {
+            for (inner, value) in entries(value) {
+                self.add(protocol, prefix, &format!("{key}.{inner}"), value);
+            }
+        } else if [protocol, "cluster", "bug"].contains(&section) || key == "network.connections" {
+            self.overrides.push(format!("{prefix}{key}={}", one_word(value)));
+        } else if is_in(ABSTRACTED) {
+            self.abstracted.push(format!("{prefix}{key}"));
+        } else if !is_in(APPLIED) && !is_off {
+            self.unsupported.push(format!("{prefix}{key}"));
+        }
+    }
+}
+
+fn entries(table: &Value) -> impl Iterator<Item = (&String, &Value)> {
+    table.as_object().into_iter().flatten()
+}
+
+fn bounds(loaded: &Loaded) -> Bounds {
+    let table = loaded.whole.get("exhaustive").map(ExhaustiveTable::deserialize);
+    let table = table.transpose().expect("the loader has read the table").unwrap_or_default();
+    let network = &loaded.plan.network;
+    let (mut loss, mut duplicate) = (Some(network.loss), Some(network.duplicate));
+    for link in &network.links {
+        (loss, duplicate) = (loss.max(link.loss), duplicate.max(link.duplicate));
+    }
+    let mut bounds = Bounds::default();
+    bounds.calls = if loaded.plan.workload.is_some() { table.calls.unwrap_or(2) } else { 0 };
+    bounds.concurrency = table.concurrency.unwrap_or(1);
+    bounds.keys = table.keys.unwrap_or(1);
+    bounds.timers = table.timers.unwrap_or(1);
+    bounds.crashes = table.crashes.unwrap_or(1);
+    bounds.duplicates = table.duplicates.unwrap_or((duplicate > Some(Chance::NEVER)).into());
+    bounds.drops = table.drops.unwrap_or((loss > Some(Chance::NEVER)).into());
+    bounds
+}
+
+/// Formats a value as TOML without whitespace.
+fn one_word(value: &Value) -> String {
+    let escaped = |text: String| -> String {
+        let escape = |c: char| match c.is_whitespace() {
+            true => format!("\\u{:04x}", u32::from(c)),
+            false => c.into(),
+        };
+        text.chars().map(escape).collect()
+    };
+    match value {
+        Value::Array(items) => {
+            format!("[{}]", Vec::from_iter(items.iter().map(one_word)).join(","))
+        }
+        Value::Object(table) => {
+            let entry = |(key, value): (&String, _)| {
+                format!("{}={}", escaped(toml_text::key(key)), one_word(value))
+            };
+            format!("{{{}}}", Vec::from_iter(table.iter().map(entry)).join(","))
+        }
+        _ => escaped(toml_text::value(value)),
+    }
+}

@@ -1,0 +1,28 @@
+//! Saves a counterexample in the results folder.
+
+use std::path::PathBuf;
+
+use rehearsal_sim::simulation::Digest;
+
+use crate::cli::results::Shelf;
+use crate::cli::{Failure, shrink};
+
+/// Names the file after its content, so that different counterexamples do not replace each other.
+pub(super) fn save(
+    shelf: &Shelf,
+    prefix: &str,
+    extension: &str,
+    text: &str,
+) -> Result<PathBuf, Failure> {
+    let mut digest = Digest::default();
+    digest.text(text);
+    let name = format!("{prefix}-{:.8}", digest.to_string());
+    let mut file = shelf.folder().join(format!("{name}.{extension}"));
+    // Keep a copy that the user has edited.
+    let mut copies = 1;
+    while std::fs::read(&file).is_ok_and(|found| found != text.as_bytes()) {
+        copies += 1;
+        file.set_file_name(format!("{name}-{copies}.{extension}"));
+    }
+    shrink::put(&file, text).map(|()| file)
+}
