@@ -63,7 +63,7 @@ fn performance_expectations_are_skipped() {
 #[test]
 fn only_the_permitted_fault_families_are_injected() {
     let search = |family| {
-        Place::new().run_line(&format!("explore rpc/explore --bug answers-forgotten --runs 200 --set swarm.families={family} --set swarm.profiles.calm=1"))
+        Place::new().run_line(&format!("explore work-queue/explore --bug take-not-logged --runs 40 --set swarm.families={family} --set swarm.profiles.calm=1"))
     };
     search("crash").exits(1);
     assert!(matches!(search("loss").code, Some(0 | 3)));
@@ -94,7 +94,10 @@ fn hunt_compares_guided_search_with_the_swarm() {
 #[test]
 fn hunt_does_not_credit_an_unrelated_violation() {
     let place = Place::new();
-    place.write("dead.toml", "extends = \"ping/explore\"\nnetwork.loss = 1\n");
+    place.write(
+        "dead.toml",
+        "protocol = \"ping\"\nduration = \"20s\"\nnetwork.loss = 1\nworkload.rate = \"2/s\"\n",
+    );
     let output =
         place.run_line("hunt stale-answer --strategy guided --scenario dead.toml").exits(3);
     assert!(output.err.contains("also fails without the bug"), "{output:?}");

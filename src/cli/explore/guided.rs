@@ -146,6 +146,12 @@ impl Output<'_> {
         for name in skipped_expectations {
             text += &format!("skipped       {}: depends on the fault schedule\n", clean(name));
         }
+        // Generated faults often miss their trigger or target, which needs no warning.
+        for line in
+            evidence.warning_lines(self.result.runs).filter(|line| !line.starts_with("faults "))
+        {
+            text += &format!("warning       {}\n", clean(&line));
+        }
         text + &match self.result.why_inconclusive() {
             Some(reason) => format!("\ninconclusive: {}\n", clean(&reason)),
             None => "\nNo violation found. More --runs or another --seed may still find one.\n"

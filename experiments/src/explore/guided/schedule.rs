@@ -38,7 +38,7 @@ pub(super) struct Fault {
 /// The key that determines when a fault ends.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum EndKey {
-    /// The fault is instantaneous.
+    /// The fault is instantaneous or permanent.
     None,
     For,
     RestartAfter,

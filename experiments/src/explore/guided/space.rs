@@ -103,6 +103,7 @@ impl<'a> Space<'a> {
         let servers = &schedule.setup.nodes[..schedule.setup.servers];
         let mut survivors: Vec<&String> = servers.iter().collect();
         for table in schedule.faults.iter().filter_map(|fault| fault.to_table(self.heal)) {
+            // Only a minority of the servers may crash permanently.
             if let (Some(lost), None) = (table.get("crash"), table.get("restart_after")) {
                 if survivors.len() <= servers.len() / 2 + 1 {
                     continue;
