@@ -28,6 +28,7 @@ const TOPICS: &[&str] = &[
     "multi-paxos-log",
     "naive-broadcast",
     "paxos",
+    "pipeline",
     "ping",
     "primary-backup",
     "raft",

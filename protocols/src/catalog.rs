@@ -12,7 +12,7 @@ use rehearsal_sim::catalog::Entry;
 /// Every bundled protocol, in the order of `rehearsal list protocols`.
 pub const CATALOG: &[Entry] = &ENTRIES;
 
-static ENTRIES: [Entry; 26] = [
+static ENTRIES: [Entry; 27] = [
     consensus::RAFT,
     consensus::RAFT_LOG,
     consensus::MULTI_PAXOS,
@@ -36,6 +36,7 @@ static ENTRIES: [Entry; 26] = [
     balancing::SERVICES,
     streaming::DATAFLOW,
     streaming::CHANDY_LAMPORT,
+    streaming::PIPELINE,
     basics::RPC,
     basics::CLOCKS,
     basics::HEARTBEAT,

@@ -28,13 +28,14 @@ fn every_famous_demo_is_there() {
         numbered("R", &(1..=14).collect::<Vec<_>>()),
         numbered("K", &(1..=8).collect::<Vec<_>>()),
         numbered("S", &(1..=8).collect::<Vec<_>>()),
+        numbered("DP", &(1..=8).collect::<Vec<_>>()),
         numbered("L", &(1..=12).collect::<Vec<_>>()),
+        numbered("MQ", &[1]),
         numbered("H", &[1, 2]),
     ];
     let wanted: BTreeSet<String> = wanted.concat().into_iter().collect();
     let found: BTreeSet<String> = gallery().demos.into_iter().map(|demo| demo.id).collect();
     assert_eq!(found, wanted);
-    assert_eq!(found.len(), 55);
 }
 
 /// Checks the runs that change a scenario and should still pass. No other test covers them.

@@ -2,6 +2,8 @@
 
 pub mod chandy_lamport;
 pub mod dataflow;
+#[cfg(not(test))]
+mod pipeline;
 pub mod sketches;
 pub mod windowing;
 

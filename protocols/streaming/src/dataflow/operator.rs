@@ -102,7 +102,7 @@ fn last_of(window: Window) -> EventTime {
 
 impl State {
     /// Of an operator that has seen nothing.
-    pub(super) fn new(action: &Action) -> State {
+    pub(crate) fn new(action: &Action) -> State {
         match action {
             Action::Source(_) => State::Read(Vec::new()),
             Action::Sum => State::Sums(BTreeMap::new(), BTreeSet::new()),
@@ -119,7 +119,7 @@ impl State {
     }
 
     /// Takes records that come from one of the operator's origins. In batches sums wait for the end.
-    pub(super) fn take(
+    pub(crate) fn take(
         &mut self,
         action: &Action,
         (port, records): (usize, &[Record]),
@@ -186,7 +186,7 @@ impl State {
     }
 
     /// Hears how far the stream is complete.
-    pub(super) fn pass(&mut self, action: &Action, watermark: EventTime, out: &mut Out) {
+    pub(crate) fn pass(&mut self, action: &Action, watermark: EventTime, out: &mut Out) {
         match (action, self) {
             (Action::Window(rules), State::Windows(paced, _)) => {
                 let mut fired = Vec::new();
@@ -210,7 +210,7 @@ impl State {
     }
 
     /// A batch is over, in which `latest` was the latest event time anywhere.
-    pub(super) fn end_batch(&mut self, action: &Action, latest: EventTime, out: &mut Out) {
+    pub(crate) fn end_batch(&mut self, action: &Action, latest: EventTime, out: &mut Out) {
         match (action, self) {
             (_, State::Sums(sums, changed)) => {
                 let sum = |key| Record { key, value: sums[&key], time: EventTime::MIN };
@@ -266,7 +266,7 @@ impl State {
     }
 
     /// Makes it believe something else.
-    pub(super) fn believe(&mut self, watermark: EventTime) {
+    pub(crate) fn believe(&mut self, watermark: EventTime) {
         match self {
             State::Windows(paced, _) => paced.windows.believe(watermark),
             State::Join(windows) => windows.believe(watermark),
@@ -286,7 +286,7 @@ impl State {
     }
 
     /// How much there is of it, for the time that saving takes.
-    pub(super) fn entries(&self) -> usize {
+    pub(crate) fn entries(&self) -> usize {
         match self {
             State::Nothing => 0,
             State::Read(parts) => parts.len(),

@@ -18,17 +18,17 @@ pub struct Restarts {
 }
 
 impl Restarts {
-    pub(super) fn new(now: LocalTime) -> Restarts {
+    pub(crate) fn new(now: LocalTime) -> Restarts {
         Restarts { count: 0, waited: Span::ZERO, since: now, failures: Vec::new() }
     }
 
     /// The job runs.
-    pub(super) fn runs(&mut self, now: LocalTime) {
+    pub(crate) fn runs(&mut self, now: LocalTime) {
         self.since = now;
     }
 
     /// The job has failed: how long to wait before it starts again; `None` gives it up.
-    pub(super) fn fail(&mut self, strategy: &Restart, now: LocalTime) -> Option<SpanRange> {
+    pub(crate) fn fail(&mut self, strategy: &Restart, now: LocalTime) -> Option<SpanRange> {
         self.count += 1;
         match *strategy {
             Restart::Never {} => None,

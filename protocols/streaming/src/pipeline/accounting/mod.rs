@@ -1,0 +1,146 @@
+//! End-to-end accounting. When a run ends, every record has exactly one outcome.
+
+mod checks;
+mod ledger;
+
+use rehearsal_protocols_messaging::kafka;
+use rehearsal_sim::assessment::{Assessment, JobStatus};
+use rehearsal_sim::kinds;
+
+pub(super) use checks::INVARIANTS;
+
+use super::Config;
+use super::job::{Items, Row};
+
+/// The properties that the settings promise.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub(crate) struct Guarantees {
+    pub(super) no_loss: bool,
+    pub(super) no_duplicates: bool,
+    pub(super) exact_counts: bool,
+    pub(super) has_counts: bool,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) enum Event {
+    Kafka(kafka::Event),
+    ProducerStarted(Guarantees),
+    /// `rows` has the row in which each of the record's items must be counted.
+    InputSent {
+        id: u64,
+        rows: Vec<Row>,
+    },
+    InputAcked {
+        partition: u16,
+        offset: Option<u64>,
+        records: Items<u64>,
+    },
+    InputFailed(Items<u64>),
+    InputRead {
+        partition: u16,
+        offset: u64,
+        records: Items<u64>,
+    },
+    DroppedLate {
+        item: u64,
+    },
+    /// The job sent results with this lineage to Kafka.
+    ResultsWritten(Items<u64>),
+    ResultsConsumed {
+        partition: u16,
+        offset: u64,
+        results: Items<kafka::Record>,
+    },
+    #[expect(dead_code, reason = "traces print the field")]
+    SnapshotTaken {
+        checkpoint: u64,
+    },
+    #[expect(dead_code, reason = "traces print the field")]
+    StoreRestored {
+        partition: u16,
+    },
+    BatchPlanned,
+    /// A checkpoint, commit or batch is complete.
+    JobCommitted,
+}
+kinds!(Event {
+    in Kafka(kafka::Event),
+    ProducerStarted, InputSent, InputAcked, InputFailed, InputRead, DroppedLate, ResultsWritten,
+    ResultsConsumed, SnapshotTaken, StoreRestored, BatchPlanned, JobCommitted,
+});
+
+impl From<kafka::Event> for Event {
+    fn from(event: kafka::Event) -> Event {
+        Event::Kafka(event)
+    }
+}
+
+pub(super) const METRICS: &[&str] = &[
+    "sent",
+    "delivered",
+    "filtered",
+    "late",
+    "unacknowledged",
+    "in_open_windows",
+    "duplicated",
+    "duplicated_by_producer",
+    "duplicated_by_job",
+    "duplicated_by_consumer",
+    "lost",
+    "lost_in_input",
+    "lost_in_job",
+    "lost_in_output",
+    "in_flight",
+    "in_flight_in_producer",
+    "in_flight_in_input",
+    "in_flight_in_job",
+    "in_flight_in_output",
+    "overcounted",
+    "undercounted",
+    "latency_p50_ns",
+    "latency_p99_ns",
+    "output_stall_ns",
+    "job_commits",
+    "commit_ms_max",
+    "job_restarts",
+    "jobs_failed",
+    "sink_commits_failed",
+    "restored_records",
+    "restore_ms_max",
+    "tasks_recomputed",
+    "scheduling_delay_ms_max",
+];
+
+pub(super) const KEY_FIGURES: &[(&str, &str)] = &[
+    ("sent", "records sent"),
+    ("delivered", "delivered once"),
+    ("duplicated", "duplicated"),
+    ("lost", "lost after acknowledgement"),
+    ("late", "dropped as late"),
+    ("in_flight", "still in flight"),
+    ("latency_p50_ns", "p50 end-to-end latency"),
+    ("latency_p99_ns", "p99 end-to-end latency"),
+    ("output_stall_ns", "longest output stall"),
+    ("job_commits", "checkpoints or commits"),
+];
+
+pub(super) fn assess(config: &Config, run: &mut Assessment) {
+    let count = config.input.count();
+    if run.metric("jobs_failed") > 0 {
+        run.job(JobStatus::Failed);
+    } else if count < u64::MAX {
+        let is_drained = run.metric("in_flight") == 0
+            && run.metric("sent") > run.metric("unacknowledged")
+            && config.input.due(count.saturating_sub(1)) < run.duration();
+        run.job(if is_drained { JobStatus::Finished } else { JobStatus::Unfinished });
+    }
+    if run.metric("latency_p99_ns") == 0 {
+        run.unchecked(&["latency_p50_ns", "latency_p99_ns"], "no latency was measured");
+    }
+    if run.metric("sent") == 0 {
+        run.warn("no record was sent");
+        run.unchecked(METRICS, "no record was sent");
+    }
+    run.warn_of("overcounted", "overcounted");
+    run.warn_of("undercounted", "undercounted");
+}

@@ -1,0 +1,142 @@
+//! The settings with everything derived from them: topics, client settings and guarantees.
+
+use std::ops::Deref;
+
+use rehearsal_protocols_messaging::kafka::{
+    self, Acks, ConsumerConfig, IsolationLevel, Millis, OffsetReset, ProducerConfig, Strategy,
+    TopicConfig, TopicId, TopicPartition,
+};
+use rehearsal_sim::law::{KeySampler, Sampler};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::accounting::Guarantees;
+use super::settings::{Delivery, Engine, Settings};
+use crate::dataflow::graph::Action;
+use crate::windowing::{Profile, Rules, Windows};
+
+pub(super) const JOB_GROUP: u64 = 1;
+pub(super) const OUTPUT_GROUP: u64 = 2;
+
+/// Data pipeline settings: the `[pipeline]` table.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(from = "Settings", into = "Settings")]
+#[schemars(with = "Settings")]
+pub(crate) struct Config {
+    settings: Settings,
+    pub(super) kafka: kafka::Config,
+    /// The operator after the shuffle.
+    pub(super) action: Action,
+    /// The distributions of keys and delays, or the reason why one is invalid.
+    pub(super) samplers: Result<(KeySampler, Sampler), String>,
+}
+
+impl From<Settings> for Config {
+    fn from(settings: Settings) -> Config {
+        let Settings { input, job, engine, .. } = &settings;
+        let mut kafka = kafka::Config::default();
+        kafka.broker = settings.broker.clone();
+        kafka.producer = settings.producer.clone();
+        kafka.consumer = settings.consumer.clone();
+        kafka.writeback = settings.writeback;
+        let topic = |name| TopicConfig::new(name, settings.broker.num_partitions);
+        kafka.topic = vec![topic("input"), topic("output")];
+        if *engine == Engine::KafkaStreams && job.count {
+            kafka.topic.push(topic("changelog").compacted());
+        }
+        if settings.repartitions() {
+            let mut repartition = topic("repartition");
+            repartition.cleanup_policy = Some(kafka::CleanupPolicy::Delete);
+            (repartition.retention_ms, repartition.retention_bytes) = (Some(-1), Some(-1));
+            kafka.topic.push(repartition);
+        }
+        let action = match (job.window.map(Windows::Tumbling).map(Rules::of), engine) {
+            (None, _) if job.count => Action::Sum,
+            (None, _) => Action::Filter(1),
+            (Some(rules), Engine::Flink) => Action::Window(rules),
+            (Some(rules), _) => {
+                let profile =
+                    if *engine == Engine::Spark { Profile::Spark } else { Profile::KafkaStreams };
+                Action::Window(Rules { profile, lateness: job.max_delay, ..rules }.settled())
+            }
+        };
+        let checked =
+            input.keys.check().and(input.delay.check()).map_err(|error| error.to_string());
+        let samplers = checked.map(|()| (input.keys.compile(), input.delay.compile()));
+        Config { settings, kafka, action, samplers }
+    }
+}
+
+impl From<Config> for Settings {
+    fn from(config: Config) -> Settings {
+        config.settings
+    }
+}
+
+impl Default for Config {
+    fn default() -> Config {
+        Settings::default().into()
+    }
+}
+
+impl Deref for Config {
+    type Target = Settings;
+    fn deref(&self) -> &Settings {
+        &self.settings
+    }
+}
+
+impl Config {
+    pub(super) fn topic(&self, name: &str) -> TopicId {
+        self.kafka.topic_id(name).expect("the engine's topics exist")
+    }
+
+    pub(super) fn partitions_of(&self, name: &str) -> impl Iterator<Item = TopicPartition> {
+        (0..self.broker.num_partitions)
+            .map(|partition| TopicPartition::new(self.topic(name), partition))
+    }
+
+    pub(super) fn job_producer(&self) -> ProducerConfig {
+        let mut config = ProducerConfig::default();
+        config.request_timeout_ms = self.producer.request_timeout_ms;
+        config.transaction_timeout_ms = self.flink.transaction_timeout;
+        if self.engine == Engine::KafkaStreams {
+            config.transaction_timeout_ms = self.streams.transaction_timeout;
+            config.linger_ms = Millis(100);
+        }
+        config
+    }
+
+    pub(super) fn job_consumer(&self) -> ConsumerConfig {
+        let mut config = self.consumer.clone();
+        config.enable_auto_commit = false;
+        config.auto_offset_reset = OffsetReset::Earliest;
+        config.isolation_level = IsolationLevel::ReadCommitted;
+        config.partition_assignment_strategy = Strategy::CooperativeSticky;
+        config
+    }
+
+    pub(super) fn is_transactional(&self) -> bool {
+        match self.engine {
+            Engine::Flink => self.flink.delivery == Delivery::ExactlyOnce,
+            Engine::KafkaStreams => self.streams.is_exactly_once(),
+            Engine::Spark => false,
+        }
+    }
+
+    /// What the job's and the consumers' settings promise. Kafka's durability is tested, not assumed.
+    pub(super) fn guarantees(&self) -> Guarantees {
+        let may_skip = self.producer.acks == Acks::None
+            || self.consumer.auto_offset_reset == OffsetReset::Latest
+            || self.engine == Engine::Flink && self.flink.delivery == Delivery::None;
+        let no_duplicates = self.is_transactional()
+            && self.consumer.isolation_level == IsolationLevel::ReadCommitted;
+        let repeats_batches = self.engine == Engine::Spark && !self.spark.receiver;
+        Guarantees {
+            no_loss: !may_skip,
+            no_duplicates,
+            exact_counts: self.job.count && (no_duplicates || repeats_batches),
+            has_counts: self.job.count,
+        }
+    }
+}

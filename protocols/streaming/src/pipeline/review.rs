@@ -1,0 +1,205 @@
+//! Validation of the settings, and their randomization for swarm runs.
+
+use rehearsal_protocols_common::limits;
+use rehearsal_protocols_messaging::kafka::Millis;
+use rehearsal_sim::protocol::{self, Remark};
+use rehearsal_sim::random::Stream;
+use rehearsal_sim::time::Span;
+
+use super::Config;
+use super::settings::{Delivery, Engine, Processing, Settings};
+use crate::windowing::Windows;
+
+/// The most records per second after the split. The accounting keeps an entry for each.
+const MAX_RATE: u64 = 100_000;
+
+fn error(key: &'static str, message: &str, help: &str) -> Remark {
+    Remark { is_error: true, key, message: message.to_owned(), help: help.to_owned() }
+}
+
+fn pick<T: Copy>(rng: &mut Stream, choices: &[T]) -> T {
+    choices[rng.index(choices.len())]
+}
+
+impl Config {
+    fn review_limits(&self) -> impl Iterator<Item = Remark> {
+        let minimums = [
+            (
+                "input.every",
+                self.input.every,
+                Span((Span::secs(1).0 / MAX_RATE).saturating_mul(self.job.split)),
+            ),
+            ("flink.execution.checkpointing.interval", self.flink.interval, Span::millis(10)),
+            ("flink.heartbeat.timeout", self.flink.heartbeat_timeout, Span::secs(1)),
+            ("spark.network.timeout", self.spark.network_timeout, Span::secs(1)),
+        ];
+        let too_short = minimums.into_iter().filter(|(_, value, minimum)| value < minimum);
+        too_short.map(|(key, _, minimum)| {
+            error(key, &format!("`{key}` must be at least {minimum}"), "use a longer duration")
+        })
+    }
+
+    fn review_combinations(&self) -> impl Iterator<Item = Remark> {
+        let Settings { job, spark, engine, .. } = &**self;
+        let has_receiver = *engine == Engine::Spark && spark.receiver;
+        let timeout_key = if *engine == Engine::Flink {
+            "flink.transaction.timeout.ms"
+        } else {
+            "streams.transaction.timeout.ms"
+        };
+        let timeout = self.job_producer().transaction_timeout_ms;
+        let rules = [
+            (
+                job.window.is_some() && !job.count,
+                error("job.window", "windows require `count = true`", "remove `window` or `count`"),
+            ),
+            (
+                self.streams.suppress && job.window.is_none(),
+                error(
+                    "streams.suppress",
+                    "only window results can be suppressed",
+                    "set `job.window`",
+                ),
+            ),
+            (
+                has_receiver && job.window.is_some(),
+                error("spark.receiver", "DStreams have no event-time windows", "remove `receiver`"),
+            ),
+            (
+                has_receiver && spark.max_offsets.is_some(),
+                error("spark.receiver", "a receiver has no `maxOffsetsPerTrigger`", "remove one"),
+            ),
+            (
+                self.producer.transactional_id.is_some(),
+                error(
+                    "producer.transactional.id",
+                    "the input producers do not use transactions",
+                    "remove the setting, or use the `kafka` protocol",
+                ),
+            ),
+            (
+                self.is_transactional() && timeout > self.broker.transaction_max_timeout_ms,
+                error(
+                    timeout_key,
+                    "the transaction timeout exceeds the broker's `transaction.max.timeout.ms`",
+                    "reduce the timeout, or raise the broker's limit",
+                ),
+            ),
+            (
+                self.is_transactional()
+                    && *engine == Engine::KafkaStreams
+                    && timeout.span() < self.streams.commit_interval(),
+                error(
+                    "streams.commit.interval.ms",
+                    "the commit interval exceeds `transaction.timeout.ms`",
+                    "commit more often, or raise the timeout",
+                ),
+            ),
+        ];
+        rules.into_iter().filter_map(|(is_broken, remark)| is_broken.then_some(remark))
+    }
+}
+
+impl protocol::Config for Config {
+    const STARTER: Option<&'static str> = Some(
+        "engine = \"flink\"          # or \"kafka-streams\" or \"spark\"\n\
+         input = { start = \"4s\", every = \"20ms\", records = 300 }\n\
+         job.split = 3             # words per line\n\
+         flink.sink.delivery-guarantee = \"exactly-once\"\n\
+         streams.processing.guarantee = \"exactly_once_v2\"\n\
+         broker.num.partitions = 2\n\
+         broker.default.replication.factor = 3\n\
+         broker.min.insync.replicas = 2\n\
+         broker.broker.session.timeout.ms = 4000\n\
+         consumer.auto.offset.reset = \"earliest\"\n\
+         consumer.isolation.level = \"read_committed\"\n",
+    );
+
+    fn review(&self, round_trip: Span) -> Vec<Remark> {
+        let mut remarks = self.kafka.review(round_trip);
+        remarks.extend(self.review_limits().chain(self.review_combinations()));
+        if let Err(message) = &self.samplers {
+            remarks.push(error("input", message, "correct the `keys` or `delay` distribution"));
+        }
+        if let Some((message, help)) =
+            self.job.window.and_then(|size| Windows::Tumbling(size).mistake())
+        {
+            remarks.push(error("job.window", &message, help));
+        }
+        remarks.extend(limits::product(
+            "broker.num.partitions",
+            "partitions per topic",
+            &[self.broker.num_partitions.into()],
+            64,
+        ));
+        remarks
+    }
+
+    fn review_cluster(&self, counts: &[u32]) -> Vec<Remark> {
+        let [brokers, controllers, producers, workers, coordinators, consumers] = *counts else {
+            return Vec::new();
+        };
+        let mut remarks = self.kafka.review_cluster(&[brokers, controllers, producers, consumers]);
+        remarks.extend(limits::required("cluster.producers", producers, "they send the input"));
+        remarks.extend(limits::required("cluster.workers", workers, "they run the job"));
+        remarks.extend(limits::required("cluster.consumers", consumers, "they read the output"));
+        remarks.extend(limits::product("cluster.workers", "workers", &[workers], 100));
+        if coordinators > 1 || coordinators == 0 && self.engine != Engine::KafkaStreams {
+            remarks.push(error(
+                "cluster.coordinators",
+                "the job needs exactly one coordinator",
+                "remove the setting to use the default",
+            ));
+        }
+        remarks
+    }
+
+    fn review_beside(&self, common: &Config) -> Vec<Remark> {
+        let mut job = self.job.clone();
+        job.cost = common.job.cost;
+        let shared = [
+            ("engine", self.engine == common.engine),
+            ("input", self.input == common.input),
+            ("job", job == common.job),
+            ("flink", self.flink == common.flink),
+            ("streams", self.streams == common.streams),
+            ("spark", self.spark == common.spark),
+            ("broker.num.partitions", self.broker.num_partitions == common.broker.num_partitions),
+        ];
+        match shared.into_iter().find(|(_, is_same)| !is_same) {
+            Some((key, _)) => vec![error(
+                key,
+                &format!("`{key}` must be the same on all nodes"),
+                "a node can override `job.cost` and Kafka's settings",
+            )],
+            None => self.kafka.review_beside(&common.kafka),
+        }
+    }
+
+    fn vary(self, rng: &mut Stream, _: Span) -> Config {
+        let mut settings = Settings::from(self);
+        let Settings { engine, job, flink, streams, spark, broker, .. } = &mut settings;
+        *engine = pick(rng, &[Engine::Flink, Engine::KafkaStreams, Engine::Spark]);
+        let is_exact = rng.below(4) > 0;
+        broker.num_partitions = pick(rng, &[1, 2, 3]);
+        job.split = pick(rng, &[1, job.split]);
+        job.filter = pick(rng, &[1, 1, 2]);
+        job.count = rng.below(5) > 0;
+        job.window = (job.count && rng.below(3) == 0).then_some(Span::secs(1));
+        job.cost = Span::millis(pick(rng, &[0, 5]));
+        flink.parallelism = pick(rng, &[1, 2, 3]);
+        flink.delivery = if is_exact { Delivery::ExactlyOnce } else { Delivery::AtLeastOnce };
+        streams.guarantee =
+            if is_exact { Processing::ExactlyOnceV2 } else { Processing::AtLeastOnce };
+        streams.commit_interval =
+            Some(Millis(pick(rng, &[300, 1000])).min(streams.transaction_timeout));
+        streams.standbys = rng.below(2);
+        streams.cache_bytes = pick(rng, &[0, streams.cache_bytes]);
+        streams.suppress = is_exact && job.window.is_some() && rng.below(2) == 0;
+        spark.shuffle_partitions = pick(rng, &[1, 3]);
+        spark.receiver = !is_exact && job.window.is_none();
+        spark.write_ahead_log = true;
+        spark.max_offsets = pick(rng, &[None, Some(20)]).filter(|_| !spark.receiver);
+        settings.into()
+    }
+}

@@ -1,0 +1,235 @@
+//! The `[pipeline]` table.
+
+use rehearsal_protocols_messaging::kafka::{BrokerConfig, ConsumerConfig, Millis, ProducerConfig};
+use rehearsal_sim::law::{KeyLaw, Law};
+use rehearsal_sim::time::Span;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::job::MAX_SPLIT;
+use crate::dataflow::config::Restart;
+
+/// Declares a table. Each line is `"name" field: Type = default`.
+macro_rules! table {
+    ($(#[$meta:meta])* $table:ident { $($(#[$doc:meta])* $key:literal $field:ident: $type:ty = $value:expr,)* }) => {
+        #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+        #[serde(deny_unknown_fields, default)]
+        $(#[$meta])*
+        pub(crate) struct $table { $($(#[$doc])* #[serde(rename = $key)] pub(super) $field: $type,)* }
+
+        impl Default for $table {
+            fn default() -> Self { Self { $($field: $value,)* } }
+        }
+    };
+}
+
+table! {
+    /// Data pipeline settings: the `[pipeline]` table.
+    #[schemars(inline)]
+    Settings {
+        /// The engine that runs the job. Default "flink".
+        "engine" engine: Engine = Engine::Flink,
+        /// The records that the producers send.
+        "input" input: Input = Input::default(),
+        /// The job's operators.
+        "job" job: Job = Job::default(),
+        /// Settings of the Flink engine.
+        "flink" flink: Flink = Flink::default(),
+        /// Settings of the Kafka Streams engine.
+        "streams" streams: Streams = Streams::default(),
+        /// Settings of the Spark engine.
+        "spark" spark: Spark = Spark::default(),
+        /// Kafka broker settings. Their topic defaults apply to every topic.
+        "broker" broker: BrokerConfig = BrokerConfig::default(),
+        /// Settings of the input producers. The job's producers share `request.timeout.ms`.
+        "producer" producer: ProducerConfig = ProducerConfig::default(),
+        /// Settings of the output consumers. The job's consumers share the timeouts, fetch limits
+        /// and `group.instance.id`.
+        "consumer" consumer: ConsumerConfig = ConsumerConfig::default(),
+        /// Time until a broker's page cache is written to disk. A crash loses the cache. Default 30s.
+        "writeback" writeback: Span = Span::secs(30),
+    }
+}
+
+impl Settings {
+    /// Whether the job needs a repartition topic, because it changes keys before it counts.
+    pub(super) fn repartitions(&self) -> bool {
+        self.engine == Engine::KafkaStreams && self.job.count && self.job.split > 1
+    }
+}
+
+/// A stream processing engine.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Engine {
+    /// Checkpoint barriers and a two-phase commit sink.
+    Flink,
+    /// A consumer group with changelog-backed stores.
+    KafkaStreams,
+    /// Micro-batches with offset and commit logs.
+    Spark,
+}
+
+table! {
+    /// The input stream, which is divided among the producers.
+    Input {
+        /// Time of the first record. Default 5s, when the cluster has elected its leaders.
+        "start" start: Span = Span::secs(5),
+        /// Interval between records, at least 10us. Default 20ms.
+        "every" every: Span = Span::millis(20),
+        /// Total number of records. Default: unbounded.
+        "records" records: Option<u64> = None,
+        /// Key distribution. Default: uniform over 10 keys.
+        "keys" keys: KeyLaw = KeyLaw::Uniform { count: 10 },
+        /// Distribution of the delay from a record's event time until it is sent. Default 0s.
+        "delay" delay: Law = Span::ZERO.into(),
+        /// Explicit event times of records with one key. Overrides `records`, `keys` and `delay`.
+        /// Default: none.
+        "times" times: Vec<Span> = Vec::new(),
+    }
+}
+
+impl Input {
+    /// The number of records; `u64::MAX` if unbounded.
+    pub(super) fn count(&self) -> u64 {
+        if self.times.is_empty() {
+            self.records.unwrap_or(u64::MAX)
+        } else {
+            self.times.len() as u64
+        }
+    }
+
+    pub(super) fn due(&self, record: u64) -> Span {
+        Span(self.every.0.saturating_mul(record).saturating_add(self.start.0))
+    }
+}
+
+table! {
+    /// The job: split, filter, shuffle by key, and count.
+    Job {
+        /// Flat map: records with distinct keys per input record, like the words of a line. Default 1.
+        #[schemars(range(min = 1, max = MAX_SPLIT))]
+        "split" split: u64 = 1,
+        /// Keeps only records whose key is a multiple of this number. Default 1.
+        #[schemars(range(min = 1))]
+        "filter" filter: u64 = 1,
+        /// Whether to count records per key. Otherwise they are copied to the output. Default true.
+        "count" count: bool = true,
+        /// Size of the tumbling event-time windows in which to count. Default: a running count.
+        "window" window: Option<Span> = None,
+        /// Tolerated disorder: Flink's out-of-orderness bound, the grace period of Kafka Streams, or
+        /// Spark's watermark delay. Default 0s.
+        "max_delay" max_delay: Span = Span::ZERO,
+        /// Processing time per record after the shuffle, on one thread per worker. Default 0s.
+        "cost" cost: Span = Span::ZERO,
+    }
+}
+
+table! {
+    /// Flink settings, with the names and defaults of Flink 2.3 unless noted.
+    #[schemars(extend("x-properties" = "jobmanager.* taskmanager.* rest.* state.*"))]
+    Flink {
+        /// Number of subtasks. Default 1.
+        #[schemars(range(min = 1, max = 32))]
+        "parallelism.default" parallelism: usize = 1,
+        /// Checkpoint interval, at least 10ms. Default 1s; Flink takes no checkpoints by default.
+        "execution.checkpointing.interval" interval: Span = Span::secs(1),
+        /// Time after which an incomplete checkpoint restarts the job. Default 10m.
+        "execution.checkpointing.timeout" timeout: Span = Span::secs(600),
+        /// Time without a heartbeat until a worker counts as failed, at least 1s. Default 50s.
+        "heartbeat.timeout" heartbeat_timeout: Span = Span::secs(50),
+        /// Restart strategy. Default `exponential`.
+        "restart-strategy" restart: Restart = Restart::Exponential {
+            first: Span::secs(1),
+            most: Span::secs(60),
+            reset: Span::secs(3600),
+        },
+        /// The Kafka sink's guarantee. Default "at-least-once", as in Flink SQL.
+        "sink.delivery-guarantee" delivery: Delivery = Delivery::AtLeastOnce,
+        /// Age at which Kafka aborts the sink's transaction. Default 900000, a default broker's
+        /// limit; Flink requests one hour.
+        #[schemars(range(min = 1))]
+        "transaction.timeout.ms" transaction_timeout: Millis = Millis(900_000),
+    }
+}
+
+/// The guarantee of Flink's Kafka sink.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Delivery {
+    /// Checkpoints do not wait for Kafka.
+    None,
+    /// Checkpoints wait until Kafka has acknowledged the output.
+    AtLeastOnce,
+    /// Output is written in transactions that commit with each checkpoint.
+    ExactlyOnce,
+}
+
+table! {
+    /// Kafka Streams settings. Dotted names and their defaults are those of Kafka 3.9.
+    #[schemars(extend("x-properties" = "application.* bootstrap.servers client.id default.* \
+        num.stream.threads replication.factor state.* rocksdb.* metrics.* security.* ssl.* sasl.* \
+        producer.* consumer.* acceptable.recovery.lag max.warmup.replicas max.task.idle.ms \
+        probing.rebalance.interval.ms task.timeout.ms topology.optimization"))]
+    Streams {
+        /// Whether commits use transactions. Default "at_least_once".
+        "processing.guarantee" guarantee: Processing = Processing::AtLeastOnce,
+        /// Interval between commits. Default 30000, or 100 with exactly-once processing.
+        #[schemars(range(min = 1))]
+        "commit.interval.ms" commit_interval: Option<Millis> = None,
+        /// Additional instances that keep a copy of each store. Default 0.
+        "num.standby.replicas" standbys: u64 = 0,
+        /// Size of a store's cache, which combines updates until the next commit. Default 10485760.
+        "statestore.cache.max.bytes" cache_bytes: u64 = 10_485_760,
+        /// Age at which Kafka aborts a transaction. Default 10000.
+        #[schemars(range(min = 1))]
+        "transaction.timeout.ms" transaction_timeout: Millis = Millis(10_000),
+        /// Whether to emit only final window results, like `untilWindowCloses`. Default false.
+        "suppress" suppress: bool = false,
+        /// Time to apply one changelog record. Default 10us.
+        "restore_cost" restore_cost: Span = Span::micros(10),
+    }
+}
+
+/// The guarantee of Kafka Streams.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Processing {
+    /// Offsets are committed after the output is flushed.
+    AtLeastOnce,
+    /// Offsets, changelogs and output are committed in one transaction.
+    ExactlyOnceV2,
+}
+
+impl Streams {
+    pub(super) fn is_exactly_once(&self) -> bool {
+        self.guarantee == Processing::ExactlyOnceV2
+    }
+
+    pub(super) fn commit_interval(&self) -> Span {
+        self.commit_interval
+            .unwrap_or(Millis(if self.is_exactly_once() { 100 } else { 30_000 }))
+            .span()
+    }
+}
+
+table! {
+    /// Spark settings, with the names and defaults of Spark 4.0 unless noted.
+    #[schemars(extend("x-properties" = "driver.* executor.*"))]
+    Spark {
+        /// Batch interval. With 0s, a batch starts when the previous one ends. Default 0s.
+        "trigger" trigger: Span = Span::ZERO,
+        /// Maximum records per batch of the direct source. Default: all available records.
+        #[schemars(range(min = 1))]
+        "maxOffsetsPerTrigger" max_offsets: Option<u64> = None,
+        /// Number of reduce tasks. Default 2; Spark's default is 200.
+        #[schemars(range(min = 1, max = 200))]
+        "sql.shuffle.partitions" shuffle_partitions: usize = 2,
+        /// Time without a heartbeat until an executor counts as lost, at least 1s. Default 120s.
+        "network.timeout" network_timeout: Span = Span::secs(120),
+        /// Whether to read through a DStream receiver instead of the direct source. Default false.
+        "receiver" receiver: bool = false,
+        /// Whether received blocks are durable before their offsets are committed. Default false.
+        "streaming.receiver.writeAheadLog.enable" write_ahead_log: bool = false,
+    }
+}

@@ -1,0 +1,96 @@
+//! A producer application. It skips the records that are due while it is down.
+
+use rehearsal_protocols_messaging::kafka::{self, ClientInput, Producer, ProducerEvent};
+use rehearsal_sim::time::{LocalTime, Span};
+
+use super::clients::with_kafka;
+use super::job::{Item, Items};
+use super::{Application, Event, Fx, Timer, position_in_role};
+use crate::dataflow::record::Record;
+use crate::windowing::EventTime;
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct Source {
+    producer: Producer,
+    /// The next record's ID. Producers take turns.
+    next: u64,
+    producers: u64,
+}
+
+impl Source {
+    pub(super) fn boot(fx: &mut Fx<'_>) -> Source {
+        let (config, (index, producers)) = (fx.config(), position_in_role(fx));
+        let missed = match fx.now().0.checked_sub(config.input.start.0) {
+            Some(elapsed) if fx.incarnation() > 0 => elapsed / config.input.every.0 + 1,
+            _ => 0,
+        };
+        fx.note(Event::ProducerStarted(config.guarantees()));
+        let producer = with_kafka(fx, |fx| Producer::new(1, config.producer.clone(), None, fx));
+        let source =
+            Source { producer, next: missed.next_multiple_of(producers) + index, producers };
+        source.schedule(fx);
+        source
+    }
+
+    fn schedule(&self, fx: &mut Fx<'_>) {
+        let input = &fx.config().input;
+        if self.next < input.count() {
+            fx.arm(Timer::JobInterval, Span(input.due(self.next).0.saturating_sub(fx.now().0)));
+        }
+    }
+
+    fn generate(&self, fx: &mut Fx<'_>) -> Record {
+        let config = fx.config();
+        if let Some(time) =
+            usize::try_from(self.next).ok().and_then(|id| config.input.times.get(id))
+        {
+            return Record { key: 0, value: 1, time: EventTime(0).plus(*time) };
+        }
+        let (keys, delay) = config.samplers.as_ref().expect("the distributions were validated");
+        let time = EventTime::by_clock(LocalTime(config.input.due(self.next).0))
+            .minus(Span(fx.draw(delay)));
+        Record { key: keys.draw(fx.pick(u64::MAX)), value: 1, time }
+    }
+}
+
+impl Application for Source {
+    fn on_kafka(&mut self, input: &ClientInput, fx: &mut Fx<'_>) {
+        with_kafka(fx, |fx| self.producer.step(input, fx));
+    }
+
+    fn on_timer(&mut self, timer: Timer, fx: &mut Fx<'_>) {
+        if timer != Timer::JobInterval {
+            return;
+        }
+        let (config, id) = (fx.config(), self.next);
+        let record = Item { id, created: fx.wall(), record: self.generate(fx) }.encode();
+        let items = config.job.transform(std::slice::from_ref(&record));
+        fx.note(Event::InputSent {
+            id,
+            rows: items.iter().map(|item| config.job.row(&item.record)).collect(),
+        });
+        if !with_kafka(fx, |fx| self.producer.send(config.topic("input"), None, record, fx)) {
+            fx.note(Event::InputFailed(Items::from_iter([id])));
+        }
+        self.next += self.producers;
+        self.schedule(fx);
+    }
+
+    fn advance(&mut self, fx: &mut Fx<'_>) {
+        let ids = |records: &[kafka::Record]| records.iter().map(|record| record.id).collect();
+        while let Some(event) = self.producer.next_event() {
+            match event {
+                ProducerEvent::Acked { partition, offset, records, .. } => {
+                    fx.sum_of(&"produced".into(), "records", records.len() as u64);
+                    fx.note(Event::InputAcked {
+                        partition: partition.partition,
+                        offset,
+                        records: ids(&records),
+                    });
+                }
+                ProducerEvent::Failed { records, .. } => fx.note(Event::InputFailed(ids(&records))),
+                _ => {}
+            }
+        }
+    }
+}
