@@ -3,6 +3,7 @@
 use rehearsal::sim::record::{Head, Judgement, RowKind};
 
 use super::traced;
+use crate::support::{bundled, run};
 
 const LEASTCONN: &str = include_str!("../../cases/products/redispatch-leastconn.toml");
 const FIRST: &str = include_str!("../../cases/products/redispatch-first.toml");
@@ -77,6 +78,14 @@ fn requests_fail_with_their_shared_connection() {
 fn a_slow_backend_is_not_subject_to_the_connect_timeout() {
     let head = with_faults("{ at = '1ms', pause = 'n1', for = '20s' }", &[]);
     assert_eq!((head.operations.ok, head.metrics["retries"]), (30, 0));
+}
+
+#[test]
+fn backends_within_their_fail_timeout_do_not_violate_progress() {
+    // nginx marks every backend down shortly before the faults stop.
+    let head = run(&bundled("load-balancing/swarm", &[])[0], 2085).head;
+    assert!(head.operations.failed > 3000);
+    assert!(head.violations.is_empty(), "{:?}", head.violations);
 }
 
 #[test]

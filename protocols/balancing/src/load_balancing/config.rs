@@ -442,7 +442,9 @@ impl protocol::Config for Config {
     }
 
     fn longest_wait(&self) -> Span {
-        Span(self.client.timeout.0.saturating_mul(1 + u64::from(self.client.retries)))
+        let client = Span(self.client.timeout.0.saturating_mul(1 + u64::from(self.client.retries)));
+        // Passive health checks keep a recovered backend marked down for `fail_timeout`.
+        if self.profile.rules(self).max_fails > 0 { client.max(self.fail_timeout) } else { client }
     }
 
     fn review(&self, round_trip: Span) -> Vec<Remark> {
