@@ -77,11 +77,11 @@ impl Controller {
     pub(super) fn step(&mut self, input: Input<Kafka>, fx: &mut Fx<'_>) {
         match input {
             Input::Message { from, body: Message(frame) } => match (frame, &mut self.active) {
-                (Frame::Raft(RaftMessage::Response { session, serial, reply }), _) => {
-                    // Replaying the log also answers the proposals of earlier incarnations.
-                    if session.incarnation == fx.incarnation() {
-                        self.on_committed(serial, reply, fx);
-                    }
+                // Replaying the log also answers the proposals of earlier incarnations.
+                (Frame::Raft(RaftMessage::Response { session, serial, reply }), _)
+                    if session.incarnation == fx.incarnation() =>
+                {
+                    self.on_committed(serial, reply, fx);
                 }
                 (Frame::Raft(body), _) => self.step_raft(Input::Message { from, body }, fx),
                 (Frame::Request(header, request), Some(active)) => {
