@@ -2,6 +2,7 @@
 //!
 //! `docs/reference/validation.md` lists their settings and outputs.
 
+mod kafka;
 mod long_job;
 mod sketches;
 mod urn;
@@ -21,6 +22,8 @@ pub const ALL: &[Trial] = &[
     long_job::TRIAL,
     urn::TRIAL,
     windows::TRIAL,
+    kafka::PARTITIONER,
+    kafka::ASSIGNOR,
 ];
 
 /// Reads the settings of a trial.

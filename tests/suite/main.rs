@@ -16,6 +16,7 @@ mod extremes;
 mod gallery;
 mod histories;
 mod hunt;
+mod kafka;
 mod limits;
 mod markdown;
 mod negative_controls;

@@ -1,0 +1,106 @@
+//! Kafka's accounting, memory use and configuration errors.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use rehearsal::protocols::catalog::CATALOG;
+use rehearsal::scenarios::{Request, load_all};
+
+use crate::support::{bundled, run};
+
+fn owned(settings: &[&str]) -> Vec<String> {
+    settings.iter().map(ToString::to_string).collect()
+}
+
+fn metrics(scenario: &str, settings: &[&str]) -> BTreeMap<Cow<'static, str>, i64> {
+    run(&bundled(scenario, &owned(settings))[0], 1).head.metrics
+}
+
+#[test]
+fn retention_bounds_broker_memory() {
+    let batches = |seconds: u32, retention: i32| {
+        let settings = [
+            &format!("duration={seconds}s"),
+            &format!("workload.stop={seconds}s"),
+            &format!("kafka.broker.log.retention.ms={retention}"),
+            "kafka.writeback=1s",
+            "kafka.history_limit=0",
+        ];
+        metrics("kafka/retention", &settings)["broker_batches_max"]
+    };
+    let short = batches(40, 3000);
+    assert!(batches(160, 3000) < short + short / 10);
+    assert!(batches(160, -1) > 4 * short);
+}
+
+#[test]
+fn a_full_buffer_and_an_expired_batch_fail_without_loss() {
+    for limit in ["kafka.producer.buffer.memory=1000", "kafka.producer.delivery.timeout.ms=1000"] {
+        let run = metrics("kafka/broker-crash", &[limit, "kafka.producer.request.timeout.ms=1000"]);
+        assert!(run["records_failed"] > 20, "{limit}: {run:?}");
+        assert_eq!(
+            run["records_delivered"] + run["records_failed"],
+            run["records_sent"],
+            "{limit}"
+        );
+        assert_eq!(run["records_duplicated"], 0, "{limit}");
+    }
+}
+
+#[test]
+fn the_sticky_partitioner_makes_fewer_batches() {
+    let batches = |keys| metrics("kafka/broker-crash", &[keys, "kafka.producer.linger.ms=500"])["batches_sent"];
+    let sticky = batches("kafka.producer.partitioner.ignore.keys=true");
+    assert!(2 * sticky < batches("kafka.producer.partitioner.ignore.keys=false"));
+}
+
+#[test]
+fn invalid_settings_are_rejected_with_their_cause() {
+    let cases: [(&[&str], &str); 10] = [
+        (&["kafka.producer.max.in.flight.requests.per.connection=6"], "at most 5 requests"),
+        (&["kafka.producer.acks=2"], "`acks` must be"),
+        (
+            &["kafka.producer.acks=1", "kafka.producer.enable.idempotence=true"],
+            "idempotence requires",
+        ),
+        (&["kafka.producer.acks=1", "kafka.producer.transactional.id=a"], "require idempotence"),
+        (&["kafka.consumer.partition.assignment.strategy=range,fair"], "unknown assignor `fair`"),
+        (&["kafka.consumer.session.timeout.ms=3000"], "must exceed"),
+        (&["kafka.broker.num.partitions=0"], "at least 1"),
+        (&["kafka.broker.min.insync.replica=2"], "min.insync.replicas"),
+        (&["kafka.topic=[{}, {}]"], "declared twice"),
+        (&["cluster.brokers=2"], "replication factor of 3"),
+    ];
+    for (settings, cause) in cases {
+        let set = owned(settings);
+        let request = Request { set: &set, ..Request::of("kafka/broker-crash") };
+        let Err(report) = load_all(&request, CATALOG) else { panic!("{settings:?} was accepted") };
+        assert!(report.render(false).contains(cause), "{report}");
+    }
+}
+
+#[test]
+fn a_static_restart_between_cooperative_rounds_orphans_no_partition() {
+    let faults = r#"fault=[
+        { at = "0s", crash = "consumer2", restart_after = "2s" },
+        { on = { message = "SyncGroup", from = "consumer1", nth = 2 }, crash = "it", restart_after = "1s" },
+    ]"#;
+    let settings = [
+        faults,
+        "cluster.consumers=2",
+        "kafka.consumer.group.instance.id=a",
+        "kafka.consumer.partition.assignment.strategy=cooperative-sticky",
+    ];
+    let run = metrics("kafka/broker-crash", &settings);
+    assert_eq!((run["rebalances"], run["records_in_flight"]), (3, 0));
+}
+
+#[test]
+fn a_restarted_controller_continues_from_the_latest_metadata() {
+    let faults = r#"fault=[
+        { at = "1s", crash = "n1" },
+        { at = "12s", crash = "controller1", restart_after = "1s" },
+    ]"#;
+    let run = metrics("kafka/broker-crash", &[faults, "cluster.controllers=1"]);
+    assert_eq!(run["leader_elections"], 1);
+}
