@@ -70,6 +70,8 @@ pub struct Loaded {
     pub swarm: Option<Arc<Swarm>>,
     /// The scenario merged with its base files, overrides and matrix point settings.
     pub(crate) whole: Arc<Value>,
+    /// The protocols whose tables `whole` may contain.
+    pub(crate) catalog: Arc<[Entry]>,
     /// The matrix point, or `None` without a matrix. Its settings are appended to the plan's title.
     pub point: Option<Point>,
 }
@@ -365,6 +367,7 @@ impl Draft {
                 fingerprint: fingerprint.to_string(),
                 swarm,
                 whole: Arc::new(whole),
+                catalog: catalog.into(),
                 point,
             }
         });

@@ -70,6 +70,11 @@ fn only_the_permitted_fault_families_are_injected() {
 }
 
 #[test]
+fn a_scenario_may_have_tables_of_other_protocols() {
+    Place::new().run_line("explore consensus/failover --point 1 --runs 2").exits(0);
+}
+
+#[test]
 fn invalid_flags_are_rejected() {
     for (command, hint) in [
         ("explore ping/explore --runs 0", "positive number"),

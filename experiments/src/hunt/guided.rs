@@ -1,6 +1,6 @@
 //! Hunts a planted bug with guided search, and with the plain swarm for comparison.
 
-use rehearsal_scenarios::{Loaded, Request, load_text};
+use rehearsal_scenarios::{Loaded, SearchSpace};
 use rehearsal_sim::record::Judgement;
 use serde::Serialize;
 
@@ -79,8 +79,7 @@ fn fails_without_bugs(
     found: &Counterexample,
     options: Options,
 ) -> Result<bool, Failure> {
-    let mut plan =
-        load_text(found.scenario.as_bytes(), &Request::of(&loaded.name), &[loaded.entry])?.plan;
+    let mut plan = SearchSpace(loaded).parse(&found.scenario)?;
     plan.bugs.clear();
     Ok(exec::run(&loaded.entry, &plan, plan.seed, &options.watch())?.head.verdict
         == Judgement::Fail)

@@ -52,9 +52,14 @@ impl SearchSpace<'_> {
             name.replace(char::is_control, " "),
             toml_text::document(variant)
         );
-        let own = [self.0.entry];
-        let catalog = self.0.swarm.as_ref().map_or(&own[..], |swarm| &swarm.catalog);
-        let loaded = load_text(text.as_bytes(), &Request::of(name), catalog)?;
-        Ok((text, loaded.plan))
+        self.parse(&text).map(|plan| (text, plan))
+    }
+
+    /// Loads the plan from the text of a variant.
+    ///
+    /// # Errors
+    /// Returns the diagnostics of an invalid variant.
+    pub fn parse(self, text: &str) -> Result<Plan, Report> {
+        Ok(load_text(text.as_bytes(), &Request::of(&self.0.plan.scenario), &self.0.catalog)?.plan)
     }
 }
