@@ -88,9 +88,9 @@ impl protocol::Config for Config {
         Quorums::review_beside((&sizes(self), &sizes(common)), self.unsafe_quorums)
     }
 
-    /// A proposer can time out, be rejected, and then back off for the maximum time.
+    /// A proposer can time out and back off twice: its first retry may still use a stale round.
     fn longest_wait(&self) -> Span {
-        Span(self.timeout.0.saturating_add(self.wait(u32::MAX).hi.0))
+        Span(self.timeout.0.saturating_add(self.wait(u32::MAX).hi.0.saturating_mul(2)))
     }
 
     /// Waits from a few round trips up, in whole milliseconds.
