@@ -41,6 +41,7 @@ fn all_servers_down(entry: &Entry, at: &str) -> String {
 fn held_without_servers(at: &str) -> Vec<String> {
     let mut wrong = Vec::new();
     for (entry, load) in CATALOG.iter().flat_map(|entry| [(entry, LOAD), (entry, "")]) {
+        let load = if entry.operations.is_empty() { "" } else { load };
         let invariants = (entry.invariants)().into_iter().map(|one| format!("{} = true", one.name));
         let metrics = entry.metrics.iter().map(|name| format!("metric.{name} = {{ max = 0 }}"));
         let own: Vec<String> = invariants.chain(metrics).collect();
@@ -65,6 +66,8 @@ fn booting_is_no_evidence() {
     let mut held = held_without_servers("1ns");
     // A failure detector runs on the client, and crashed servers are its input.
     held.retain(|check| !check.starts_with("heartbeat: "));
+    // The pipeline's partitions have leaders from the start.
+    held.retain(|check| check != "pipeline: leaders_at_most = 1");
     // The first primary leads from the start.
     assert_eq!(held, ["primary-backup: leaders_at_most = 1"; 2]);
 }

@@ -39,6 +39,8 @@ fn required_roles_need_a_node() {
 
 #[test]
 fn state_per_node_pair_is_limited() {
+    boundary("pipeline", "pipeline.streams.commit.interval.ms = @", ["1", "0"], "at least 1");
+    boundary("pipeline", "pipeline.broker.num.partitions = @", ["64", "65"], "limit is 64");
     boundary("chandy-lamport", "cluster.processes = @", ["2000", "10000"], "limit is 4000000");
     assert!(
         load("chandy-lamport", "cluster.processes = 10000\nchandy-lamport.channels = 'ring'")

@@ -23,6 +23,20 @@ fn pick<T: Copy>(rng: &mut Stream, choices: &[T]) -> T {
 
 impl Config {
     fn review_limits(&self) -> impl Iterator<Item = Remark> {
+        let zeros = [
+            ("job.split", self.job.split == 0),
+            ("job.filter", self.job.filter == 0),
+            ("flink.parallelism.default", self.flink.parallelism == 0),
+            ("flink.transaction.timeout.ms", self.flink.transaction_timeout == Millis(0)),
+            ("streams.transaction.timeout.ms", self.streams.transaction_timeout == Millis(0)),
+            ("streams.commit.interval.ms", self.streams.commit_interval == Some(Millis(0))),
+            ("spark.maxOffsetsPerTrigger", self.spark.max_offsets == Some(0)),
+            ("spark.sql.shuffle.partitions", self.spark.shuffle_partitions == 0),
+        ];
+        let zeros = zeros.into_iter().filter(|(_, is_zero)| *is_zero);
+        let zeros = zeros.map(|(key, _)| {
+            error(key, &format!("`{key}` must be at least 1"), "remove it to use the default")
+        });
         let minimums = [
             (
                 "input.every",
@@ -34,9 +48,9 @@ impl Config {
             ("spark.network.timeout", self.spark.network_timeout, Span::secs(1)),
         ];
         let too_short = minimums.into_iter().filter(|(_, value, minimum)| value < minimum);
-        too_short.map(|(key, _, minimum)| {
+        zeros.chain(too_short.map(|(key, _, minimum)| {
             error(key, &format!("`{key}` must be at least {minimum}"), "use a longer duration")
-        })
+        }))
     }
 
     fn review_combinations(&self) -> impl Iterator<Item = Remark> {
@@ -102,7 +116,8 @@ impl Config {
 
 impl protocol::Config for Config {
     const STARTER: Option<&'static str> = Some(
-        "engine = \"flink\"          # or \"kafka-streams\" or \"spark\"\n\
+        "\n[pipeline]\n\
+         engine = \"flink\"          # or \"kafka-streams\" or \"spark\"\n\
          input = { start = \"4s\", every = \"20ms\", records = 300 }\n\
          job.split = 3             # words per line\n\
          flink.sink.delivery-guarantee = \"exactly-once\"\n\

@@ -73,7 +73,7 @@ pub(crate) enum Engine {
 table! {
     /// The input stream, which is divided among the producers.
     Input {
-        /// Time of the first record. Default 5s, when the cluster has elected its leaders.
+        /// Time of the first record. Default 5s, after the consumer groups have formed.
         "start" start: Span = Span::secs(5),
         /// Interval between records, at least 10us. Default 20ms.
         "every" every: Span = Span::millis(20),

@@ -248,13 +248,13 @@ fn a_bounded_job_takes_its_last_checkpoint_at_once() {
 fn a_due_checkpoint_starts_when_the_previous_one_completes() {
     let mut plan = job(|table| {
         table["operators"]["lines"]["source"] = json!({ "every": "100ms" });
-        table["checkpointing"]["copying"] = json!("400ms");
     });
     plan.faults.clear();
-    let metrics = run(&plan, 1).metrics;
-    let duration = metrics["checkpoint_ms_max"];
-    assert!((1_001..1_700).contains(&duration), "{duration}");
-    assert!(metrics["checkpoints"] >= 28_000 / duration, "{metrics:?}");
+    plan.network.latency = Span::millis(160).into();
+    plan.network.loss = rehearsal_sim::random::Chance::NEVER;
+    // A checkpoint takes 1.44 s. Dropping those that are due meanwhile would leave 14.
+    let checkpoints = run(&plan, 1).metrics["checkpoints"];
+    assert!((18..=20).contains(&checkpoints), "{checkpoints}");
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! End-to-end accounting on each engine.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use rehearsal_protocols_streaming::entries::PIPELINE;
@@ -20,7 +21,7 @@ fn run(
     engine: &str,
     faults: Vec<PlannedFault>,
     change: impl FnOnce(&mut Value),
-) -> BTreeMap<String, i64> {
+) -> BTreeMap<Cow<'static, str>, i64> {
     let mut table = json!({
         "engine": engine,
         "input": { "start": "8s", "every": "100ms", "records": 100 },

@@ -65,7 +65,10 @@ impl Store {
     pub(super) fn replay(&mut self, clients: &mut Clients, fx: &mut Fx<'_>) -> usize {
         let Some(reader) = self.reader else { return 0 };
         let mut count = 0;
-        for record in clients.drain(reader, fx).iter().flat_map(|polled| polled.records()) {
+        // One poll at a time lets the instance commit during a long restoration.
+        let is_instant = fx.config().streams.restore_cost.0 == 0;
+        let batches = if is_instant { clients.drain(reader, fx) } else { clients.poll(reader, fx) };
+        for record in batches.iter().flat_map(|polled| polled.records()) {
             let Some([key, window, lineage @ ..]) = record.payload.as_deref().map(Vec::as_slice)
             else {
                 continue;
