@@ -241,7 +241,7 @@ impl fmt::Debug for Table {
 #[cfg(test)]
 proptest::proptest! {
     #[test]
-    fn scaling_the_unit_exponential_is_exact(mean in 1..1_u64 << 48, scale in 0..48) {
+    fn scaling_the_unit_exponential_is_exact(mean in 1..1_u64 << 48, scale in 0..48_u32) {
         let mean = (mean >> scale).max(1) as f64;
         let built = Table::build(|tail| exponential_pair(mean, tail));
         proptest::prop_assert!(Exponential::new(mean).table().nodes == built.nodes);

@@ -28,9 +28,12 @@ pub(crate) struct Courses {
     reached: BTreeMap<(&'static str, Arc<str>, u64), u64>,
     /// Values by what they are and whose, in buckets.
     spreads: Vec<(&'static str, Arc<str>, Vec<Histogram>)>,
-    /// Each gauge's current value and buckets, by name, whether it keeps minima, and component.
-    levels: BTreeMap<(&'static str, bool, Arc<str>), (u64, Vec<u64>)>,
+    /// Each gauge's current value and buckets.
+    levels: BTreeMap<GaugeKey, (u64, Vec<u64>)>,
 }
+
+/// A gauge's name, whether it keeps minima, and its component.
+type GaugeKey = (&'static str, bool, Arc<str>);
 
 /// Approximates `count` evenly spread samples by a few values, each with its number of samples.
 fn samples(count: u64, min: u64, max: u64) -> impl Iterator<Item = (u64, u64)> {

@@ -95,10 +95,10 @@ impl Broker {
             Input::Message { from, body: Rpc::OneWay(Message::Receive) }
                 if !self.polls.contains(&from) =>
             {
-                self.polls.push_back(from)
+                self.polls.push_back(from);
             }
             Input::Timer(Timer::VisibilityTimeout(id)) if self.messages.contains_key(&id) => {
-                _ = self.visible.insert(id)
+                self.visible.insert(id);
             }
             Input::WriteFailed { .. } => return fx.exit("cannot write the log"),
             _ => return,

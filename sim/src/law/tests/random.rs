@@ -143,7 +143,7 @@ proptest! {
 
 proptest! {
     #[test]
-    fn exponential_samples_do_not_depend_on_the_table(mean in 1..1_u64 << 48, scale in 0..48, bits: u64) {
+    fn exponential_samples_do_not_depend_on_the_table(mean in 1..1_u64 << 48, scale in 0..48_u32, bits: u64) {
         let law = Law::Exponential { mean: Span((mean >> scale).max(1)) };
         let (table, direct) = (law.compile(), law.compile_for_few_draws());
         let tails = (0..64).flat_map(|shift| [bits >> shift, !(bits >> shift)]);
