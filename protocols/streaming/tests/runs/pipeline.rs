@@ -36,7 +36,7 @@ fn run(
     plan.config = (PIPELINE.configure)(&table).unwrap();
     let head = (PIPELINE.run)(&plan, 1, &Watch::QUIET).head;
     assert!(head.violations.is_empty(), "{engine}: {:?}", head.violations);
-    head.metrics.into_iter().map(|(name, value)| (name.into_owned(), value)).collect()
+    head.metrics
 }
 
 fn crash(node: NodeId, millis: u64, restarts: bool) -> PlannedFault {
