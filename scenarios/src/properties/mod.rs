@@ -52,6 +52,9 @@ impl Expander<'_> {
     }
 
     fn visit(&mut self, tree: &mut Tree, root: &Value, schema: &Value, path: &Path) {
+        if matches!(tree.data, Data::Scalar(_)) {
+            return;
+        }
         for schema in alternatives(root, schema) {
             match &mut tree.data {
                 Data::Table(table) if schema[KEYWORD].is_string() => {

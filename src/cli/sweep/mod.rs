@@ -128,7 +128,9 @@ fn run_job(job: &Job<'_>) -> Result<Exit, Failure> {
     // Print the results even if they could not be stored.
     say::out(&if args.output.json { finished.json() } else { finished.text(written.is_ok())? })?;
     written?;
-    args.output.export.write(&finished.report.plots(), args.output.json)?;
+    if args.output.export.is_requested() {
+        args.output.export.write(&finished.report.plots(), args.output.json)?;
+    }
     Ok(run::exit(finished.summary.verdict()))
 }
 
