@@ -84,6 +84,34 @@ fn errors_underline_the_nested_key() {
 }
 
 #[test]
+fn a_setting_without_effect_gets_a_warning() {
+    // Each case has `?` replaced by a value that causes the warning, and by one that does not.
+    for (settings, values, message) in [
+        ("services.client.policy = 'random'\n@a = ?", ["{ store = 'plain' }", "{}"], "`policy`"),
+        ("services.client = { backoff.max_interval = '1s', retries = ? }", ["0", "1"], "`backoff`"),
+        ("services.client = { retry_budget = {}, retries = ? }", ["0", "1"], "`retry_budget`"),
+        ("services.client = { deadline = '5s', retries = ? }", ["0", "1"], "`deadline`"),
+        ("services.client = { deadline = '9ms', hedge_after = '?ms' }", ["9", "8"], "hedged"),
+        ("@a = { cores = 4, concurrency = ? }", ["3", "4"], "`cores`"),
+        (
+            "@a.load_reports = '1s'\nservices.client.policy = '?'",
+            ["random", "power_of_d"],
+            "`load_reports`",
+        ),
+        (
+            "@a.calls = [{ to = 'b', parallel = true }, { to = 'b', parallel = ? }]\n@b = {}",
+            ["false", "true"],
+            "`parallel`",
+        ),
+    ] {
+        let [ignored, used] =
+            values.map(|value| load(&settings.replace('?', value)).unwrap().remarks);
+        assert!(ignored.to_string().contains(message), "{settings}: {ignored}");
+        assert!(used.is_empty(), "{used}");
+    }
+}
+
+#[test]
 fn a_cycle_that_no_operation_can_follow_is_accepted() {
     let graph = "services.client.to = 'a'
         @a.calls = [{ to = 'b', only = 'read' }]
@@ -133,6 +161,37 @@ fn a_quorum_tolerates_a_failing_replica() {
             node.a2.@a.error_rate = 1"
         );
         assert_eq!(reads(&[0], &graph).head.operations.ok, ok);
+    }
+}
+
+#[test]
+fn a_fan_out_retries_and_hedges_at_a_spare_replica() {
+    for policy in ["round_robin", "random", "least_connections", "hash_ring", "first"] {
+        for again in ["retries = 1, timeout = '20ms'", "hedge_after = '20ms'"] {
+            let graph = format!(
+                "services.client = {{ fan_out = 2, quorum = 2, policy = '{policy}', {again} }}
+                fault = [{{ at = '1ms', crash = 'web2' }}]"
+            );
+            let record = reads(&[100, 200, 300], &graph);
+            assert_eq!(record.head.operations.ok, 3, "{graph}");
+            assert_eq!(metrics(&record, ["served_web1", "served_web3"]), [3, 3], "{graph}");
+        }
+    }
+}
+
+#[test]
+fn the_policy_picks_every_replica_of_a_fan_out() {
+    for policy in ["least_connections", "nginx_least_conn", "shortest_queue"] {
+        for fan_out in [2, 4, 20] {
+            let graph = format!(
+                "services.client = {{ fan_out = {fan_out}, policy = '{policy}' }}
+                @a.replicas = {}
+                node.a2.@a.service_time = '500ms'",
+                fan_out + 1
+            );
+            let record = reads(&[0, 10, 20, 30, 40, 50, 60, 70], &graph);
+            assert_eq!(metrics(&record, ["served_a2", "served"]), [1, 8 * fan_out], "{graph}");
+        }
     }
 }
 

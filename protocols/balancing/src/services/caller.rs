@@ -4,7 +4,7 @@
 //! first request and for each retry or hedge. Attempts are never cancelled: those that are no longer
 //! needed still load the callee, and their outcomes still reach the breaker and the throttle.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::{Input, Kinds, NodeId};
@@ -40,12 +40,15 @@ pub(super) struct Completion {
 struct FanOut {
     succeeded: Vec<NodeId>,
     failed: u32,
+    /// The branch that has used each replica, if the call leaves some replicas out.
+    owners: BTreeMap<u32, u32>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct Branch {
     call: Call,
-    /// The ID of the [`FanOut`], and this branch's first replica.
+    /// The ID of the [`FanOut`], and this branch's number. In a call to all replicas, the number
+    /// determines the replica.
     fan_out: Option<(u64, u32)>,
     started: LocalTime,
     previous_replica: Option<u32>,
@@ -104,8 +107,9 @@ impl Caller {
         fx.sum_of(&upstream.label, "edge_calls", config.fan_out.into());
         fx.count("calls", config.fan_out.into());
         let fan_out = (config.fan_out > 1).then(|| {
-            let first = upstream.pick(call.operation.key, None, fx).unwrap_or(0);
-            (self.fan_outs.insert(FanOut::default()), first)
+            let calls_all = config.fan_out == upstream.replicas;
+            let first = if calls_all { upstream.pick(call.operation.key, &[], fx) } else { None };
+            (self.fan_outs.insert(FanOut::default()), first.unwrap_or(0))
         });
         for index in 0..config.fan_out {
             self.upstreams[call.edge].earn_budget(fx);
@@ -197,13 +201,26 @@ impl Caller {
             return Err("deadline_exceeded");
         }
         upstream.admit(config, branch.retries > 0, fx)?;
+        let (key, previous) = (branch.call.operation.key, branch.previous_replica);
         let replica = match branch.fan_out {
-            None => upstream.pick(branch.call.operation.key, branch.previous_replica, fx),
-            // Each branch cycles through replicas that no other branch uses.
-            Some((_, first)) => {
-                let offset = branch.sent % (upstream.replicas / config.fan_out) * config.fan_out;
-                let offset = mutant!(fx, Bug::QuorumRetriesAnyReplica, offset, branch.sent);
-                Some((first + offset) % upstream.replicas)
+            None => upstream.pick(key, previous.as_slice(), fx),
+            Some((id, number)) => {
+                let replica = match self.fan_outs.get_mut(id) {
+                    Some(FanOut { owners, .. }) if config.fan_out < upstream.replicas => {
+                        // Without a spare, only the branch's own replicas keep the quorum distinct.
+                        let own = || {
+                            let own = owners.iter().filter(|(_, owner)| **owner == number);
+                            own.map(|(at, _)| *at).min_by_key(|at| Some(*at) <= previous)
+                        };
+                        let replica = upstream.pick_spare(config, key, owners, fx).or_else(own);
+                        owners.extend(replica.map(|replica| (replica, number)));
+                        replica
+                    }
+                    None if config.fan_out < upstream.replicas => upstream.pick(key, &[], fx),
+                    _ => Some(number),
+                };
+                let offset = mutant!(fx, Bug::QuorumRetriesAnyReplica, 0, branch.sent);
+                replica.map(|replica| (replica + offset) % upstream.replicas)
             }
         };
         replica.filter(|replica| upstream.has_room(*replica)).ok_or("bulkhead_rejections")

@@ -1,5 +1,6 @@
 //! One caller's state for one edge: whether an attempt may be sent, and to which replica.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rehearsal_sim::mutant;
@@ -13,6 +14,9 @@ use super::retry::Budget;
 use super::throttle::Throttle;
 use super::{Bug, Fx, fraction};
 use crate::load_balancing::policy::{Ask, Picker, View};
+
+/// Policies search their list of exclusions linearly, so they do not get a longer one.
+const MAX_EXCLUSIONS: usize = 16;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Upstream {
@@ -103,8 +107,8 @@ impl Upstream {
         Ok(())
     }
 
-    /// Picks a replica, other than the previous one if possible.
-    pub(super) fn pick(&mut self, key: u64, previous: Option<u32>, fx: &mut Fx<'_>) -> Option<u32> {
+    /// Picks a replica, other than the excluded ones if possible.
+    pub(super) fn pick(&mut self, key: u64, excluded: &[u32], fx: &mut Fx<'_>) -> Option<u32> {
         if self.replicas == 1 || fx.config().graph.services[self.service].store.is_some() {
             return Some((key % u64::from(self.replicas)) as u32);
         }
@@ -112,7 +116,28 @@ impl Upstream {
             let mut ask = Ask { key, tried, now: fx.now(), dice: &mut |n| fx.pick(n) };
             self.picker.policy().pick(&self.loads, &mut ask)
         };
-        pick(previous.as_slice()).or_else(|| pick(&[])).map(|replica| replica as u32)
+        pick(excluded).or_else(|| pick(&[])).map(|replica| replica as u32)
+    }
+
+    /// Picks a replica that has room and is not a key of `used`.
+    pub(super) fn pick_spare(
+        &mut self,
+        config: &Edge,
+        key: u64,
+        used: &BTreeMap<u32, u32>,
+        fx: &mut Fx<'_>,
+    ) -> Option<u32> {
+        let excluded =
+            if used.len() <= MAX_EXCLUSIONS { used.keys().copied().collect() } else { Vec::new() };
+        let choice = self.pick(key, &excluded, fx)?;
+        // A policy may still choose an excluded replica.
+        let mut spares = (choice..self.replicas)
+            .chain(0..choice)
+            .filter(|replica| !used.contains_key(replica) && self.has_room(*replica));
+        if config.balances_by_load() && used.contains_key(&choice) {
+            return spares.min_by_key(|replica| self.loads.load(*replica as usize));
+        }
+        spares.next()
     }
 
     pub(super) fn has_room(&self, replica: u32) -> bool {

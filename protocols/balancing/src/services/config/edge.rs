@@ -95,6 +95,20 @@ impl Default for Edge {
 }
 
 impl Edge {
+    pub(crate) fn balances_by_load(&self) -> bool {
+        matches!(
+            self.policy,
+            Policy::LeastConnections
+                | Policy::HaproxyLeastconn
+                | Policy::NginxLeastConn
+                | Policy::ShortestQueue
+                | Policy::PowerOfD
+                | Policy::Ewma
+                | Policy::PeakEwma
+                | Policy::HaproxyRandom
+        )
+    }
+
     pub(crate) fn applies_to(&self, kind: Kind) -> bool {
         self.only.is_none_or(|only| only == kind)
     }

@@ -2,6 +2,7 @@
 
 mod cycles;
 mod edge;
+mod ignored;
 mod review;
 mod service;
 mod vary;
@@ -77,6 +78,10 @@ impl Graph {
         roots.next().filter(|_| roots.next().is_none())
     }
 
+    fn calls_store(&self, edge: &Edge) -> bool {
+        self.target(edge).is_some_and(|to| self.services[to].store.is_some())
+    }
+
     pub(super) fn first_node(&self, service: usize) -> u32 {
         self.services[..service].iter().map(|service| service.replicas).sum()
     }
@@ -130,8 +135,9 @@ impl protocol::Config for Config {
     }
 
     fn vary(mut self, rng: &mut Stream, _: Span) -> Config {
-        vary::edge(&mut self.client, rng);
-        self.graph.services.iter_mut().for_each(|service| vary::service(service, rng));
+        let graph = self.graph.clone();
+        vary::edge(&mut self.client, &graph, rng);
+        self.graph.services.iter_mut().for_each(|service| vary::service(service, &graph, rng));
         self
     }
 }

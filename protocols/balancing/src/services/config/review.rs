@@ -6,7 +6,7 @@ use rehearsal_sim::protocol::Remark;
 use rehearsal_sim::random::Chance;
 use rehearsal_sim::time::Span;
 
-use super::{Config, Edge, Graph, Service, cycles};
+use super::{Config, Edge, Graph, Service, cycles, ignored};
 use crate::load_balancing::Policy;
 use crate::services::operation::Kind;
 
@@ -43,6 +43,9 @@ pub(super) fn graph(config: &Config, round_trip: Span) -> Vec<(String, Remark)> 
     // A wrong call can hide the entry service, which is not a second mistake.
     if review.is_valid() || config.client.to.is_some() {
         review.client(&config.client);
+    }
+    if review.is_valid() {
+        review.found.extend(ignored::settings(config));
     }
     review.found
 }
@@ -144,7 +147,7 @@ impl Review<'_> {
             let message = "`max_interval` is less than `base_interval`";
             self.reject("backoff.max_interval", message, "lower `base_interval` as well");
         }
-        if edge.hedge_after.is_some_and(|delay| delay >= edge.timeout) {
+        if edge.hedge_after >= Some(edge.timeout.min(edge.deadline.unwrap_or(edge.timeout))) {
             let message = "the first attempt times out before it is hedged";
             self.warn("hedge_after", message, "use a delay near the p95 latency");
         }

@@ -2,26 +2,29 @@
 
 use rehearsal_sim::random::Stream;
 
-use super::{Discipline, Edge, Invalidation, Jitter, Service};
+use super::{Discipline, Edge, Graph, Invalidation, Jitter, Service};
 use crate::load_balancing::Policy;
 
 fn choose<T: Copy>(rng: &mut Stream, options: &[T]) -> T {
     options[rng.index(options.len())]
 }
 
-pub(super) fn edge(edge: &mut Edge, rng: &mut Stream) {
+pub(super) fn edge(edge: &mut Edge, graph: &Graph, rng: &mut Stream) {
     use Policy::{HashRendezvous, LeastConnections, NginxRoundRobin, PeakEwma, PowerOfD, Random};
     let others = [HashRendezvous, LeastConnections, NginxRoundRobin, PeakEwma, PowerOfD, Random];
     let other = choose(rng, &others);
-    edge.policy = choose(rng, &[edge.policy, other, other]);
+    let policy = choose(rng, &[edge.policy, other, other]);
+    if !graph.calls_store(edge) {
+        edge.policy = policy;
+    }
     edge.propagate_deadline = choose(rng, &[false, true]);
     edge.backoff.jitter =
         choose(rng, &[Jitter::None, Jitter::Full, Jitter::Equal, Jitter::Decorrelated]);
 }
 
-pub(super) fn service(service: &mut Service, rng: &mut Stream) {
+pub(super) fn service(service: &mut Service, graph: &Graph, rng: &mut Stream) {
     service.discipline = choose(rng, &[Discipline::Fifo, Discipline::Lifo]);
-    service.calls.iter_mut().for_each(|call| edge(call, rng));
+    service.calls.iter_mut().for_each(|call| edge(call, graph, rng));
     if let Some(cache) = &mut service.cache {
         cache.coalesce = choose(rng, &[false, true]);
         cache.invalidation = choose(rng, &[cache.invalidation, Invalidation::Broadcast]);

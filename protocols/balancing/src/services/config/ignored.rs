@@ -1,0 +1,82 @@
+//! Warns about settings that have no effect.
+
+use rehearsal_sim::protocol::Remark;
+use rehearsal_sim::time::Span;
+
+use super::{Config, Edge, Graph};
+
+/// Whether a setting is ignored, its key, the reason and a hint.
+type Rule = (bool, &'static str, &'static str, &'static str);
+
+/// The warnings, each with the path of its table.
+pub(super) fn settings(config: &Config) -> Vec<(String, Remark)> {
+    let graph = &config.graph;
+    let mut found = Vec::new();
+    let mut check = |table: &str, rules: &[Rule]| {
+        for &(_, key, reason, help) in rules.iter().filter(|(is_ignored, ..)| *is_ignored) {
+            let (message, help) = (format!("`{key}` has no effect {reason}"), help.to_owned());
+            found.push((table.to_owned(), Remark { is_error: false, key, message, help }));
+        }
+    };
+    check("client", &edge_rules(graph, &config.client));
+    for (at, (name, service)) in graph.names.iter().zip(&graph.services).enumerate() {
+        check(&format!("graph.{name}"), &service_rules(config, at));
+        for (index, edge) in service.calls.iter().enumerate() {
+            let table = format!("graph.{name}.calls[{index}]");
+            check(&table, &edge_rules(graph, edge));
+            // Marking every call of a parallel group, including the first, works as intended.
+            let is_alone = index == 0 && !service.calls.get(1).is_some_and(|next| next.parallel);
+            let is_ignored = edge.parallel && (is_alone || service.exclusive);
+            let help = "set it on the later of two calls that start together";
+            check(&table, &[(is_ignored, "parallel", "on a first or exclusive call", help)]);
+        }
+    }
+    found
+}
+
+fn service_rules(config: &Config, at: usize) -> [Rule; 2] {
+    let (graph, service) = (&config.graph, &config.graph.services[at]);
+    let mut edges = graph.services.iter().flat_map(|one| &one.calls).chain([&config.client]);
+    let reads_load = |edge: &Edge| edge.balances_by_load() && graph.target(edge) == Some(at);
+    [
+        (
+            service.cores > Some(service.concurrency),
+            "cores",
+            "above `concurrency`",
+            "raise `concurrency`: each worker uses at most one core",
+        ),
+        (
+            service.load_reports.is_some() && !edges.any(reads_load),
+            "load_reports",
+            "on the policies of this service's callers",
+            "call it with a `policy` such as `shortest_queue`",
+        ),
+    ]
+}
+
+fn edge_rules(graph: &Graph, edge: &Edge) -> [Rule; 4] {
+    let default = Edge::default();
+    let has_one_attempt = edge.retries == 0 && edge.hedge_after.is_none();
+    let sets_backoff = ![Span::ZERO, default.backoff.cap()].contains(&edge.backoff.cap());
+    [
+        (
+            edge.policy != default.policy && graph.calls_store(edge),
+            "policy",
+            "on a call to a store",
+            "remove it: the key determines the replica",
+        ),
+        (sets_backoff && edge.retries == 0, "backoff", "without retries", "set `retries`"),
+        (
+            has_one_attempt && edge.retry_budget.is_some(),
+            "retry_budget",
+            "without retries or hedging",
+            "set `retries` or `hedge_after`",
+        ),
+        (
+            has_one_attempt && edge.deadline > Some(edge.timeout),
+            "deadline",
+            "because the only attempt times out first",
+            "raise `timeout`, which is 1s by default, or set `retries`",
+        ),
+    ]
+}
