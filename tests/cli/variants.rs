@@ -309,3 +309,9 @@ fn a_matrix_of_the_command_line_is_compared_at_two_points() {
         "compare ping.toml --seeds 0..6 --matrix network.loss=0,0.2 --point-a 1 --point-b 2";
     assert!(page.contains(again), "the line that makes it again");
 }
+
+#[test]
+fn a_matrix_prints_the_key_figures_that_differ() {
+    let out = Place::new().run(&["run", "message-queue/poison", "--seeds", "0..1"]).out;
+    assert!(out.contains("dead letters") && !out.contains("duplicates"), "{out}");
+}

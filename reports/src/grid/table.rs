@@ -13,7 +13,8 @@ const MAX_UNWRAPPED: usize = 20;
 
 impl Grid<'_> {
     pub(crate) fn table(&self) -> Markup {
-        let mut keys = if self.has_operations() { MEASURES.to_vec() } else { self.metrics() };
+        let mut keys = if self.has_operations() { MEASURES.to_vec() } else { Vec::new() };
+        keys.extend(self.metrics());
         keys.retain(|key| self.is_nonzero(key));
         let title = if self.axes.is_empty() { "Candidates" } else { "Points" };
         let head = html! {

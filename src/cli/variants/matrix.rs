@@ -210,15 +210,7 @@ fn text(comparison: &Comparison) -> String {
     };
     let mut rows = vec![heading(comparison, &measures)];
     rows.extend(variants.iter().map(|variant| row(comparison, variant, &measures)));
-    for (metric, label) in figures {
-        rows[0].push(say::clean(&label));
-        let unit = if is_span(&metric) { Unit::Span } else { Unit::Count };
-        for (row, variant) in rows[1..].iter_mut().zip(variants) {
-            row.push(
-                variant.median(&metric).map_or("-".into(), |median| shown(unit, median as f64)),
-            );
-        }
-    }
+    add_figures(&mut rows, variants, figures);
     let active = |variant: &Variant| variant.median(Record::ACTIVE_THROUGHPUT);
     if variants.iter().any(|variant| active(variant).is_some()) {
         rows[0].push("active ok/s".to_owned());
@@ -234,10 +226,43 @@ fn text(comparison: &Comparison) -> String {
     left.resize(rows[0].len(), false);
     text += &table(&left, &rows);
     text += &format!("{DIM}medians over the seeds{PLAIN}\n\n");
+    if has_operations(variants) {
+        text += &differing_figures(comparison);
+    }
     for note in comparison.notes.iter().chain(&comparison.warnings) {
         text += &format!("{note}\n");
     }
     text + &failures(variants, MOST_FAILURES)
+}
+
+/// Appends a column of medians for each key figure.
+fn add_figures(rows: &mut [Vec<String>], variants: &[Variant], figures: Vec<(String, String)>) {
+    for (metric, label) in figures {
+        rows[0].push(say::clean(&label));
+        let unit = if is_span(&metric) { Unit::Span } else { Unit::Count };
+        for (row, variant) in rows[1..].iter_mut().zip(variants) {
+            row.push(
+                variant.median(&metric).map_or("-".into(), |median| shown(unit, median as f64)),
+            );
+        }
+    }
+}
+
+/// A table of the key figures that differ between points, such as lost records.
+fn differing_figures(comparison: &Comparison) -> String {
+    let (variants, mut figures) = (&comparison.variants, comparison.key_figures());
+    figures.retain(|(metric, _)| {
+        variants
+            .windows(2)
+            .any(|pair| pair[0].median(metric).unwrap_or(0) != pair[1].median(metric).unwrap_or(0))
+    });
+    if figures.is_empty() {
+        return String::new();
+    }
+    let mut rows = vec![vec!["point".to_owned()]];
+    rows.extend(variants.iter().map(|variant| vec![variant.label.clone()]));
+    add_figures(&mut rows, variants, figures);
+    table(&vec![false; rows[0].len()], &rows) + "\n"
 }
 
 fn heading(comparison: &Comparison, measures: &[&Measure]) -> Vec<String> {
