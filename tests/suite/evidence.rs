@@ -66,10 +66,13 @@ fn booting_is_no_evidence() {
     let mut held = held_without_servers("1ns");
     // A failure detector runs on the client, and crashed servers are its input.
     held.retain(|check| !check.starts_with("heartbeat: "));
-    // The pipeline's partitions have leaders from the start.
-    held.retain(|check| check != "pipeline: leaders_at_most = 1");
-    // The first primary leads from the start.
-    assert_eq!(held, ["primary-backup: leaders_at_most = 1"; 2]);
+    // The first primary and Kafka's partition leaders lead from the start.
+    held.sort();
+    held.dedup();
+    assert_eq!(
+        held,
+        ["kafka", "pipeline", "primary-backup"].map(|name| format!("{name}: leaders_at_most = 1"))
+    );
 }
 
 #[test]
