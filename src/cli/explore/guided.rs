@@ -1,18 +1,18 @@
 //! `rehearsal explore --strategy guided`.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use rehearsal_experiments::explore::{Counterexample, Exploration, Guided};
 use rehearsal_scenarios::Loaded;
 use rehearsal_sim::catalog::Entry;
-use rehearsal_sim::simulation::Digest;
 use serde_json::json;
 
 use super::Args;
+use super::save::save;
 use crate::cli::print::{self, BOLD, PLAIN, counted};
 use crate::cli::results::{self, Shelf};
 use crate::cli::say::{self, clean};
-use crate::cli::{Exit, Failure, options, run, shrink};
+use crate::cli::{Exit, Failure, options, run};
 
 /// Parses a run limit.
 pub(crate) fn runs(text: &str) -> Result<u64, String> {
@@ -31,26 +31,12 @@ pub(super) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
         .options(options::runner(args.jobs, args.scenario.check_budget))
         .search(&loaded)?;
     // The violation is printed even if its file cannot be written.
-    let saved = result.counterexample.as_ref().map(|found| save(&shelf, found)).transpose();
+    let found = result.counterexample.as_ref();
+    let saved = found.map(|found| save(&shelf, "guided", "toml", &found.scenario)).transpose();
     let file = saved.as_ref().ok().and_then(Option::as_deref);
     let output = Output { args, loaded: &loaded, seed, result: &result, file };
     say::out(&if args.json { output.json() } else { output.text() })?;
     saved.map(|_| run::exit(result.verdict()))
-}
-
-/// Names the file after its content, so that different counterexamples do not replace each other.
-fn save(shelf: &Shelf, found: &Counterexample) -> Result<PathBuf, Failure> {
-    let mut digest = Digest::default();
-    digest.text(&found.scenario);
-    let name = format!("guided-{:.8}", digest.to_string());
-    let mut file = shelf.folder().join(format!("{name}.toml"));
-    // Keep a copy that the user has edited.
-    let mut copies = 1;
-    while std::fs::read(&file).is_ok_and(|text| text != found.scenario.as_bytes()) {
-        copies += 1;
-        file.set_file_name(format!("{name}-{copies}.toml"));
-    }
-    shrink::put(&file, &found.scenario).map(|()| file)
 }
 
 struct Output<'a> {
