@@ -43,8 +43,17 @@ fn the_result_depends_on_the_seed_but_not_on_threads() {
 fn a_search_without_evidence_is_inconclusive() {
     let place = Place::new();
     place.write("idle.toml", "protocol = \"ping\"\nduration = \"1s\"\ncluster.clients = 0\n");
+    let unreachable = r#"
+        protocol = "kafka"
+        duration = "4s"
+        network.loss = 1
+        workload.rate = "5/s"
+    "#;
+    place.write("unreachable.toml", unreachable);
     for (arguments, reason) in [
         ("idle.toml", "nothing was checked"),
+        ("unreachable.toml", "no operation succeeded in any run"),
+        ("unreachable.toml", "not exercised progress"),
         ("raft/explore --check-budget 0", "undecided"),
         ("raft/explore --bug local-reads --set workload.mix={put=1}", "never reached"),
     ] {
@@ -58,6 +67,13 @@ fn performance_expectations_are_skipped() {
     let out = Place::new().run_line("explore ping/lossy --runs 5").exits(0).out;
     assert!(out.contains("skipped       p99_at_most"), "{out}");
     assert!(out.contains("checked       linearizable"), "{out}");
+}
+
+#[test]
+fn expected_rows_are_replaced_by_the_reference_result() {
+    let out = Place::new().run_line("explore streams/two-times --runs 5").exits(0).out;
+    assert!(out.contains("skipped       rows_as_written"), "{out}");
+    assert!(out.contains("checked       results_exactly_once"), "{out}");
 }
 
 #[test]

@@ -91,6 +91,8 @@ pub struct Exploration {
     pub evidence: Totals,
     passed_runs: u64,
     undecided_runs: u64,
+    called_operations: u64,
+    successful_operations: u64,
     /// Why the first inconclusive run was inconclusive.
     first_reason: Option<String>,
 }
@@ -124,6 +126,8 @@ impl Exploration {
             Some(format!("a check was undecided in {} of {} runs", self.undecided_runs, self.runs))
         } else if let Some(expectation) = self.evidence.unexercised() {
             Some(format!("no run exercised `{expectation}`"))
+        } else if self.called_operations > 0 && self.successful_operations == 0 {
+            Some("no operation succeeded in any run".to_owned())
         } else if properties.values().chain(expectations.values()).all(|total| total.runs == 0) {
             Some("nothing was checked".to_owned())
         } else {

@@ -22,7 +22,7 @@ use self::schedule::Schedule;
 use self::space::Space;
 use super::{Counterexample, Exploration};
 use crate::error::Failure;
-use crate::evidence::Totals;
+use crate::evidence::{Total, Totals};
 use crate::progress::Task;
 use crate::runner::{Event, Options, Runner};
 use crate::{exec, violations};
@@ -104,7 +104,18 @@ fn run(
             (head.verdict == Judgement::Fail).then_some(Counterexample { scenario, record });
     }
     let visits = coverage::visits(&plan, &steps);
-    Ok(Outcome { evidence: Totals::of(&head), head, visits, counterexample })
+    Ok(Outcome { evidence: decided_evidence(&head), head, visits, counterexample })
+}
+
+/// The evidence of a run, without that of properties that it left undecided.
+fn decided_evidence(head: &Head) -> Totals {
+    let mut totals = Totals::of(head);
+    for check in head.property_checks() {
+        if check.status == CheckStatus::Inconclusive {
+            totals.properties.insert(check.name, Total::default());
+        }
+    }
+    totals
 }
 
 impl Exploration {
@@ -112,6 +123,8 @@ impl Exploration {
         self.runs += 1;
         self.evidence.add(&evidence);
         self.counterexample = counterexample;
+        self.called_operations += head.operations.called;
+        self.successful_operations += head.operations.ok;
         self.passed_runs += u64::from(head.verdict == Judgement::Pass);
         if head.verdict == Judgement::Inconclusive {
             let is_undecided = |check: &Check| {

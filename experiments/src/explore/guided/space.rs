@@ -13,6 +13,8 @@ use crate::exec;
 
 /// The lower bound of [`Setup::latency`], which scales the durations of faults.
 const MIN_LATENCY: u64 = 100_000;
+/// The invariant that compares a stream job's output with the `rows` in its scenario.
+const EXPECTED_ROWS: &str = "rows_as_written";
 
 pub(super) struct Space<'a> {
     loaded: &'a Loaded,
@@ -38,6 +40,7 @@ impl<'a> Space<'a> {
         let source = SearchSpace(loaded);
         let mut base = source.base();
         list(&mut base, "fault");
+        remove_expected_rows(&mut base);
         list(&mut base, "expect").retain_mut(|table| keep_properties(loaded, table));
         let (_, plan) = source.load(&base, loaded.plan.seed)?;
         let mut skipped: Vec<_> =
@@ -68,6 +71,7 @@ impl<'a> Space<'a> {
         let mut document = variant
             .filter(|_| generated != Generated::Nothing)
             .unwrap_or_else(|| self.base.clone());
+        remove_expected_rows(&mut document);
         document.insert("expect".to_owned(), self.base["expect"].clone());
         document.insert("heal".to_owned(), json!(Span(self.heal)));
         if generated == Generated::Settings {
@@ -125,6 +129,18 @@ fn list<'a>(document: &'a mut Map<String, Value>, key: &str) -> &'a mut Vec<Valu
     document.entry(key).or_insert_with(|| json!([])).as_array_mut().expect("an array of tables")
 }
 
+/// A sink's `rows` hold for one schedule only: delays move records between processing-time windows
+/// and change which records are late. A sink without them is compared with the reference result.
+fn remove_expected_rows(document: &mut Map<String, Value>) {
+    let job = document.get_mut("dataflow");
+    let Some(Value::Object(operators)) = job.and_then(|job| job.get_mut("operators")) else {
+        return;
+    };
+    for operator in operators.values_mut().filter_map(Value::as_object_mut) {
+        operator.remove("rows");
+    }
+}
+
 /// Removes the expectations that depend on the faults, and returns whether any remain. Upper bounds
 /// on metrics remain in a scenario with `[swarm]`, where they are written for arbitrary faults.
 fn keep_properties(loaded: &Loaded, table: &mut Value) -> bool {
@@ -134,6 +150,7 @@ fn keep_properties(loaded: &Loaded, table: &mut Value) -> bool {
     let has_window = table.contains_key("during");
     table.retain(|key, value| match (key.as_str(), value) {
         ("linearizable", _) => true,
+        (EXPECTED_ROWS, _) => false,
         ("leaders_at_most", limit) => !has_window && *limit != 0,
         ("metric", Value::Object(metrics)) if loaded.swarm.is_some() => {
             metrics.retain(|_, bounds| bounds.get("min").is_none());
