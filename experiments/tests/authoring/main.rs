@@ -5,3 +5,4 @@ mod generators;
 mod helpers;
 mod poll;
 mod services;
+mod stall;

@@ -20,14 +20,6 @@ impl<'a> Slice<'a, '_> {
         }
     }
 
-    /// The last reply and the first call after it. A fault on any node may explain a stall.
-    fn add_stall(&mut self) {
-        let reply = self.of_kind(RowKind::Reply).rfind(|row| row.text().contains(" ends: "));
-        let call = self.of_kind(RowKind::Call).find(|row| reply.is_none_or(|it| it.id < row.id));
-        self.add(reply.into_iter().chain(call));
-        self.key_nodes.extend((0..).take(self.record.nodes.len()));
-    }
-
     /// The operations of the checker's counterexample.
     fn add_history(&mut self, bars: &[Bar]) {
         let mut calls: Vec<_> = bars.iter().filter_map(|bar| self.call_of(bar)).collect();
@@ -87,7 +79,7 @@ impl<'a> Slice<'a, '_> {
         })
     }
 
-    fn reply_to(&self, call: &Row<'_>) -> Option<Row<'a>> {
+    pub(super) fn reply_to(&self, call: &Row<'_>) -> Option<Row<'a>> {
         let prefix = format!("{} ", call.text().split_once(':')?.0);
         self.of_kind(RowKind::Reply).find(|row| row.text().starts_with(&prefix))
     }

@@ -26,6 +26,9 @@ impl Record {
             }
             (RowKind::Note, _) => format!("emits {text}"),
             (RowKind::View, _) => format!("changes {text}"),
+            (RowKind::Sync, _) if text.starts_with("refuses") => {
+                format!("fails to sync: the disk {text}")
+            }
             (RowKind::Sync, _) => format!("syncs: {text}"),
             (RowKind::Call, _) => format!("starts {text}"),
             (RowKind::Reply, _) => {

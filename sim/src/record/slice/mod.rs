@@ -9,6 +9,7 @@
 mod anchors;
 mod describe;
 mod faults;
+mod stall;
 mod terms;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -45,6 +46,7 @@ impl Record {
             let elections = slice.elections();
             slice.add_faults();
             slice.add(elections);
+            slice.add_replies();
         }
         slice.rows.into_values().collect()
     }

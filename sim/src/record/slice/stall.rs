@@ -1,0 +1,51 @@
+//! Selects the operations that a violation of progress is about.
+
+use std::collections::BTreeSet;
+
+use super::terms::tokens;
+use super::{Row, RowKind, Slice, ViolationKind};
+
+impl<'a> Slice<'a, '_> {
+    /// The last success, the first call after it, and the oldest pending call with the next failed
+    /// write of its node. A fault on any node may explain a stall.
+    pub(super) fn add_stall(&mut self) {
+        let reply = self.of_kind(RowKind::Reply).rfind(|row| row.text().contains(" ends: "));
+        let call = self.of_kind(RowKind::Call).find(|row| reply.is_none_or(|it| it.id < row.id));
+        let pending = self.oldest_pending_call();
+        let failed_write = pending.and_then(|call| {
+            self.of_kind(RowKind::Sync).find(|row| {
+                row.id > call.id && row.node == call.node && row.text().starts_with("refuses")
+            })
+        });
+        self.add([reply, call, pending, failed_write].into_iter().flatten());
+        self.key_nodes.extend((0..).take(self.record.nodes.len()));
+    }
+
+    /// Adds the reply to each call that a stored record keeps, which would otherwise look pending.
+    pub(super) fn add_replies(&mut self) {
+        let mut known = 0;
+        while self.shows_pending_call() && known < self.rows.len() {
+            known = self.rows.len();
+            let kept = self.rows.values().flat_map(|row| [Some(*row), self.cause(row)]).flatten();
+            let calls = kept.filter(|row| row.kind == RowKind::Call);
+            let replies: Vec<_> = calls.filter_map(|call| self.reply_to(&call)).collect();
+            self.add(replies);
+        }
+    }
+
+    /// If the trace omits rows, a call without a reply may have completed.
+    fn shows_pending_call(&self) -> bool {
+        self.violation.kind == ViolationKind::Liveness
+            && self.violation.message.contains(" pending")
+            && self.record.trace.omitted == 0
+    }
+
+    fn oldest_pending_call(&self) -> Option<Row<'a>> {
+        if !self.shows_pending_call() {
+            return None;
+        }
+        let number = |row: Row<'_>| tokens(&row.text()).nth(1).map(str::to_owned);
+        let completed: BTreeSet<_> = self.of_kind(RowKind::Reply).map(number).collect();
+        self.of_kind(RowKind::Call).find(|row| !completed.contains(&number(*row)))
+    }
+}
