@@ -31,56 +31,67 @@ impl Delivery {
 }
 
 pub(super) fn register(checks: &mut Checks<MessageQueue>) {
-    checks.events(
-        "at_least_once",
-        "an accepted message stays in the queue or the dead-letter queue until it is processed",
-        |state: &mut Delivery, note, _| match *note.event {
-            Event::Accepted { id, broker } if !state.processed.contains(&id) => {
-                state.owed.insert(id, broker);
-                Checked::Skipped
-            }
-            Event::Processed { id, key } => state.process(id, key),
-            Event::DeadLettered(_) => Checked::Counted("dead_letters"),
-            Event::Removed(id) => holds!(
-                state.processed.contains(&id),
-                "message {id} was deleted before it was processed"
-            ),
-            Event::Recovered(ref ids) => {
-                let mut owed = state.owed.iter().filter(|(_, broker)| **broker == note.node);
-                owed.find(|(id, _)| !ids.contains(id)).map_or(Checked::Skipped, |(id, broker)| {
-                    Checked::Violated(format!("{broker:?} restarted without accepted message {id}"))
-                })
-            }
-            _ => Checked::Skipped,
-        },
-    );
-    checks.events(
-        "deletion_is_final",
-        "a deleted or dead-lettered message is not delivered again",
-        |gone: &mut BTreeSet<u64>, note, _| match *note.event {
-            Event::Deleted(id) | Event::DeadLettered(id) => {
-                gone.insert(id);
-                Checked::Skipped
-            }
-            Event::Delivered(id) if !gone.is_empty() => {
-                holds!(!gone.contains(&id), "message {id} was delivered after its deletion")
-            }
-            _ => Checked::Skipped,
-        },
-    );
-    checks.events(
-        "receive_limit",
-        "a message is delivered at most `max_receive_count` times",
-        |counts: &mut BTreeMap<u64, u32>, note, cluster| {
-            let Event::Delivered(id) = *note.event else { return Checked::Skipped };
-            let count = *counts.entry(id).and_modify(|count| *count += 1).or_insert(1);
-            match cluster.config().max_receive_count {
-                0 => Checked::Skipped,
-                limit => holds!(
-                    count <= limit,
-                    "message {id} was delivered {count} times; the limit is {limit}"
+    checks
+        .events(
+            "at_least_once",
+            "an accepted message stays in the queue or the dead-letter queue until it is processed",
+            |state: &mut Delivery, note, _| match *note.event {
+                Event::Accepted { id, broker } if !state.processed.contains(&id) => {
+                    state.owed.insert(id, broker);
+                    Checked::Skipped
+                }
+                Event::Processed { id, key } => state.process(id, key),
+                Event::DeadLettered(_) => Checked::Counted("dead_letters"),
+                Event::Removed(id) => holds!(
+                    state.processed.contains(&id),
+                    "message {id} was deleted before it was processed"
                 ),
-            }
-        },
-    );
+                Event::Recovered(ref ids) => {
+                    let mut owed = state.owed.iter().filter(|(_, broker)| **broker == note.node);
+                    owed.find(|(id, _)| !ids.contains(id)).map_or(
+                        Checked::Skipped,
+                        |(id, broker)| {
+                            Checked::Violated(format!(
+                                "{broker:?} restarted without accepted message {id}"
+                            ))
+                        },
+                    )
+                }
+                _ => Checked::Skipped,
+            },
+        )
+        .cite("Amazon SQS Developer Guide, At-least-once delivery");
+    checks
+        .events(
+            "deletion_is_final",
+            "a deleted or dead-lettered message is not delivered again",
+            |gone: &mut BTreeSet<u64>, note, _| match *note.event {
+                Event::Deleted(id) | Event::DeadLettered(id) => {
+                    gone.insert(id);
+                    Checked::Skipped
+                }
+                Event::Delivered(id) if !gone.is_empty() => {
+                    holds!(!gone.contains(&id), "message {id} was delivered after its deletion")
+                }
+                _ => Checked::Skipped,
+            },
+        )
+        .cite("Amazon SQS Developer Guide, Visibility timeout");
+    checks
+        .events(
+            "receive_limit",
+            "a message is delivered at most `max_receive_count` times",
+            |counts: &mut BTreeMap<u64, u32>, note, cluster| {
+                let Event::Delivered(id) = *note.event else { return Checked::Skipped };
+                let count = *counts.entry(id).and_modify(|count| *count += 1).or_insert(1);
+                match cluster.config().max_receive_count {
+                    0 => Checked::Skipped,
+                    limit => holds!(
+                        count <= limit,
+                        "message {id} was delivered {count} times; the limit is {limit}"
+                    ),
+                }
+            },
+        )
+        .cite("Amazon SQS Developer Guide, Dead-letter queues");
 }

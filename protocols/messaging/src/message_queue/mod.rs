@@ -133,6 +133,7 @@ impl Protocol for MessageQueue {
         ("processed_out_of_order", "out of key order"),
         ("redeliveries", "redeliveries"),
         ("dead_letters", "dead letters"),
+        ("backlog_max", "largest backlog"),
     ];
 
     fn boot(boot: Boot<'_, Self>, fx: &mut Fx<'_>) -> Self {
@@ -180,6 +181,7 @@ impl Protocol for MessageQueue {
     fn assess(_: &config::Config, run: &mut Assessment) {
         run.accepts_any_reply();
         run.warn_of("dead_letters", "messages in the dead-letter queue");
+        run.warn_of("processed_again", "duplicates processed");
         if run.metric("processed") == 0 {
             run.warn("no message was processed");
         }
