@@ -57,7 +57,13 @@ fn the_sticky_partitioner_makes_fewer_batches() {
 #[test]
 fn invalid_settings_are_rejected_with_their_cause() {
     let cases: [(&[&str], &str); 10] = [
-        (&["kafka.producer.max.in.flight.requests.per.connection=6"], "at most 5 requests"),
+        (
+            &[
+                "kafka.producer.max.in.flight.requests.per.connection=6",
+                "kafka.producer.enable.idempotence=true",
+            ],
+            "at most 5 requests",
+        ),
         (&["kafka.producer.acks=2"], "`acks` must be"),
         (
             &["kafka.producer.acks=1", "kafka.producer.enable.idempotence=true"],

@@ -22,6 +22,8 @@ use crate::{diagnose, suggest};
 
 /// Lists the product's settings that are not modelled. A trailing `*` matches any suffix.
 const KEYWORD: &str = "x-properties";
+/// Lists all names of a setting that has several, from the highest precedence to the lowest.
+const NAMES: &str = "x-names";
 /// The key that names the files.
 const FILES: &str = "properties";
 
@@ -91,7 +93,7 @@ impl Expander<'_> {
                 self.findings.push(finding);
             }
         }
-        for (name, value) in written {
+        for (name, value) in without_aliases(written, schema) {
             if is_unmodelled(&name, schema) {
                 ignored.insert(name);
             } else {
@@ -159,11 +161,14 @@ impl Expander<'_> {
             .iter()
             .position(|source| source.name == found.shown && source.text == text);
         let source = known.unwrap_or_else(|| self.sources.add(found.shown, text));
-        for (Property { name, value, .. }, start) in properties.into_iter().zip(starts) {
+        let mut loaded = Table::new();
+        for (property, start) in properties.into_iter().zip(starts) {
+            let label = label(&property, name, schema);
+            let Property { name, value, .. } = property;
             let key = Site::new(source, start..start + name.len());
-            if let Some(field) = schema["properties"].get(&name) {
+            if let Some(field) = field(&name, schema) {
                 let site = Site::new(source, key.end + 1..key.end + 1 + value.len());
-                table.insert(name, Tree { data: Data::Scalar(typed(value, field)), site, key });
+                loaded.insert(name, Tree { data: Data::Scalar(typed(value, field)), site, key });
             } else if !is_unmodelled(&name, schema)
                 && let Some(meant) = suggest::nearest(&name, modelled(schema))
             {
@@ -172,9 +177,10 @@ impl Expander<'_> {
                         .help(format!("did you mean `{meant}`?")),
                 );
             } else {
-                ignored.insert(name);
+                ignored.insert(label);
             }
         }
+        table.extend(without_aliases(loaded, schema));
         Ok(())
     }
 }
@@ -186,10 +192,40 @@ fn redacted(properties: &[Property], schema: &Value) -> (String, Vec<usize>) {
         text += &"\n".repeat(line - lines);
         lines = *line;
         starts.push(text.len());
-        let shown = if schema["properties"].get(name).is_some() { value } else { "..." };
+        let shown = if field(name, schema).is_some() { value } else { "..." };
         text += &format!("{name}={}", shown.replace('\n', " "));
     }
     (text, starts)
+}
+
+/// How a warning refers to a property. A wrapped password or key parses as a name, so only its line is given.
+fn label(Property { line, name, value }: &Property, file: &str, schema: &Value) -> String {
+    let is_setting = name.contains(['.', '_']) && !value.trim_matches('=').is_empty();
+    if is_setting || is_unmodelled(name, schema) {
+        name.clone()
+    } else {
+        format!("{file}:{}", line + 1)
+    }
+}
+
+fn names(field: &Value) -> std::str::SplitWhitespace<'_> {
+    field[NAMES].as_str().unwrap_or_default().split_whitespace()
+}
+
+/// The schema of the modelled setting that has this name or alias.
+fn field<'a>(name: &str, schema: &'a Value) -> Option<&'a Value> {
+    let fields = schema["properties"].as_object()?;
+    fields
+        .get(name)
+        .or_else(|| fields.values().find(|field| names(field).any(|alias| alias == name)))
+}
+
+fn without_aliases(mut table: Table, schema: &Value) -> Table {
+    for (name, field) in schema["properties"].as_object().into_iter().flatten() {
+        let values = Vec::from_iter(names(field).filter_map(|alias| table.remove(alias)));
+        table.extend(values.into_iter().next().map(|value| (name.clone(), value)));
+    }
+    table
 }
 
 fn modelled(schema: &Value) -> impl Iterator<Item = &str> {

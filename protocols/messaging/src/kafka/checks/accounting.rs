@@ -22,6 +22,9 @@ pub(super) const ACKNOWLEDGED_SURVIVES: Invariant<Event> = Invariant {
 /// A record that was sent with `acks = 0` this shortly before the end may still be in the network.
 const TRANSIT: Span = Span::secs(1);
 
+/// A stall that has lasted this long when the run ends causes a warning.
+const LONG_STALL: Span = Span::secs(5);
+
 /// Where a record's best copy is, relative to the consumer group.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Place {
@@ -39,10 +42,9 @@ struct Accounting {
     examined: u64,
 }
 
-/// Locates every record, and returns the longest stall, including one that lasts until `end`.
+/// Locates every record, and returns the longest stall that lasts until `end`.
 fn locate(ledger: &Ledger, end: SimTime) -> (Vec<Place>, Span) {
-    let (mut places, mut stall) =
-        (vec![Place::Nowhere; ledger.entries.len()], ledger.longest_stall);
+    let (mut places, mut stall) = (vec![Place::Nowhere; ledger.entries.len()], Span::ZERO);
     for (_, id) in ledger.unconfirmed.iter().filter(|(sent, _)| sent.after(TRANSIT) > end) {
         places[index(*id)] = Place::Network;
     }
@@ -144,9 +146,14 @@ impl Monitor<Event> for Accounting {
                 "keys_split",
                 ledger.keys.values().flatten().filter(|key| key.is_split).count() as u64,
             ),
-            ("stall_ns", stall.0),
+            ("stall_ns", stall.max(ledger.longest_stall).0),
         ];
         totals.into_iter().chain(undelivered).for_each(|(name, value)| run.set_metric(name, value));
+        if stall > Span::ZERO && run.metric("records_delivered") == 0 {
+            run.warn("no record was delivered");
+        } else if stall >= LONG_STALL {
+            run.warn_of("records_in_broker", "records unread, with delivery stalled at the end");
+        }
         if ledger.waived.durability || ledger.waived.all {
             run.unchecked(
                 &[ACKNOWLEDGED_SURVIVES.name],

@@ -13,14 +13,16 @@ settings! {
     ProducerConfig {
         /// Replicas that must have a record before it is acknowledged: 0, 1 or "all". Default
         /// "all".
+        #[schemars(extend("x-names" = "acks request.required.acks"))]
         "acks" acks: Acks = Acks::All,
-        /// Whether brokers deduplicate retries by sequence number. Default: true, unless `acks` or
-        /// `retries` rules it out.
+        /// Whether brokers deduplicate retries by sequence number. Default: true, unless `acks`,
+        /// `retries` or more than 5 requests in flight rule it out.
         "enable.idempotence" enable_idempotence: Option<bool> = None,
         /// Maximum bytes per batch. Default 16384.
         "batch.size" batch_size: u64 = 16_384,
         /// Time that a batch waits for more records. Default 0.
         #[schemars(extend("x-range" = "within the delivery timeout"))]
+        #[schemars(extend("x-names" = "linger.ms queue.buffering.max.ms"))]
         "linger.ms" linger_ms: Millis = Millis(0),
         /// Bytes of unacknowledged records above which a send fails. Default 33554432.
         "buffer.memory" buffer_memory: u64 = 33_554_432,
@@ -28,8 +30,10 @@ settings! {
         #[schemars(range(min = 1))]
         #[serde(deserialize_with = "positive")]
         #[schemars(extend("x-range" = "1 or more; at most 5 with idempotence"))]
+        #[schemars(extend("x-names" = "max.in.flight.requests.per.connection max.in.flight"))]
         "max.in.flight.requests.per.connection" max_in_flight_requests_per_connection: u32 = 5,
         /// Maximum retries of a batch. Default 2147483647.
+        #[schemars(extend("x-names" = "retries message.send.max.retries"))]
         "retries" retries: u32 = 2_147_483_647,
         /// Time after which a batch is no longer retried. Default 120000.
         #[schemars(range(min = 1))]
@@ -62,7 +66,11 @@ settings! {
 
 impl ProducerConfig {
     pub(in crate::kafka) fn is_idempotent(&self) -> bool {
-        self.enable_idempotence.unwrap_or(self.acks == Acks::All && self.retries > 0)
+        self.enable_idempotence.unwrap_or(
+            self.acks == Acks::All
+                && self.retries > 0
+                && self.max_in_flight_requests_per_connection <= 5,
+        )
     }
 }
 
