@@ -17,6 +17,7 @@ mod gallery;
 mod histories;
 mod hunt;
 mod kafka;
+mod kafka_results;
 mod limits;
 mod markdown;
 mod negative_controls;

@@ -7,10 +7,16 @@ use rehearsal::protocols::kafka::Config;
 use rehearsal::scenarios::{Loaded, Report, Request, load};
 
 fn loaded(file: &str, table: &str, set: &[String]) -> Result<Loaded, Report> {
+    loaded_into("kafka.broker", file, table, set)
+}
+
+fn loaded_into(path: &str, file: &str, table: &str, set: &[String]) -> Result<Loaded, Report> {
+    let (protocol, _) = path.split_once('.').unwrap();
     let folder = tempfile::tempdir().unwrap();
     let scenario = folder.path().join("a.toml");
-    let head =
-        "protocol = 'kafka'\nduration = '1s'\n[kafka.broker]\nproperties = 'server.properties'";
+    let head = format!(
+        "protocol = '{protocol}'\nduration = '1s'\n[{path}]\nproperties = 'server.properties'"
+    );
     fs::write(&scenario, format!("{head}\n{table}")).unwrap();
     fs::write(folder.path().join("server.properties"), file).unwrap();
     load(&Request { set, ..Request::of(scenario.to_str().unwrap()) }, CATALOG)
@@ -50,4 +56,45 @@ fn mistakes_are_underlined_in_the_file() {
         let error = loaded(&file, "", &[]).unwrap_err().to_string();
         assert!(error.contains(expected) && !error.contains("hunter2"), "{error}");
     }
+}
+
+#[test]
+fn a_wrapped_secret_is_listed_by_its_line() {
+    for secret in ["hunter2", "hunter2==", "hunter2.a_b==", "hunter2 and more"] {
+        let file = format!("ssl.key.password=\n{secret}\n");
+        let warning = loaded(&file, "", &[]).unwrap().remarks.to_string();
+        assert!(warning.contains("server.properties:2, ssl.key.password"), "{warning}");
+        assert!(!warning.contains("hunter2"), "{warning}");
+    }
+}
+
+#[test]
+fn an_alias_sets_its_setting() {
+    for (table, retries) in [("", 3), ("retries = 4", 4), ("message.send.max.retries = 5", 5)] {
+        let config = loaded_into("kafka.producer", "message.send.max.retries=3", table, &[])
+            .unwrap()
+            .plan
+            .config;
+        assert_eq!(config.0.downcast_ref::<Config>().unwrap().producer.retries, retries);
+    }
+}
+
+#[test]
+fn a_prefixed_streams_setting_overrides_the_plain_one() {
+    let streams = |prefixed: u32, plain: u32| {
+        let file = format!(
+            "consumer.session.timeout.ms={prefixed}\nsession.timeout.ms={plain}\n\
+            cache.max.bytes.buffering=0\nproducer.transaction.timeout.ms=30000\npoll.ms=100"
+        );
+        loaded_into("pipeline.streams", &file, "", &["pipeline.engine=kafka-streams".to_owned()])
+    };
+    let warning = streams(9000, 1000).unwrap().remarks.to_string();
+    assert!(warning.trim_end().ends_with("no effect: poll.ms"), "{warning}");
+    assert!(streams(1000, 9000).unwrap_err().to_string().contains("must exceed"));
+}
+
+#[test]
+fn settings_for_another_engine_cause_a_warning() {
+    let loaded = loaded_into("pipeline.streams", "num.standby.replicas=1", "", &[]).unwrap();
+    assert!(loaded.remarks.to_string().contains("another engine runs the job"));
 }

@@ -113,6 +113,17 @@ impl Config {
         config.auto_offset_reset = OffsetReset::Earliest;
         config.isolation_level = IsolationLevel::ReadCommitted;
         config.partition_assignment_strategy = Strategy::CooperativeSticky;
+        if self.engine == Engine::KafkaStreams {
+            let streams = &self.streams;
+            config.session_timeout_ms =
+                streams.session_timeout.unwrap_or(config.session_timeout_ms);
+            config.heartbeat_interval_ms =
+                streams.heartbeat_interval.unwrap_or(config.heartbeat_interval_ms);
+            config.max_poll_interval_ms =
+                streams.max_poll_interval.unwrap_or(config.max_poll_interval_ms);
+            config.group_instance_id =
+                streams.group_instance_id.clone().or(config.group_instance_id);
+        }
         config
     }
 

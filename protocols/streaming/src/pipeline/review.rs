@@ -30,6 +30,9 @@ impl Config {
             ("flink.transaction.timeout.ms", self.flink.transaction_timeout == Millis(0)),
             ("streams.transaction.timeout.ms", self.streams.transaction_timeout == Millis(0)),
             ("streams.commit.interval.ms", self.streams.commit_interval == Some(Millis(0))),
+            ("streams.session.timeout.ms", self.streams.session_timeout == Some(Millis(0))),
+            ("streams.heartbeat.interval.ms", self.streams.heartbeat_interval == Some(Millis(0))),
+            ("streams.max.poll.interval.ms", self.streams.max_poll_interval == Some(Millis(0))),
             ("spark.maxOffsetsPerTrigger", self.spark.max_offsets == Some(0)),
             ("spark.sql.shuffle.partitions", self.spark.shuffle_partitions == 0),
         ];
@@ -53,6 +56,28 @@ impl Config {
         }))
     }
 
+    /// Warns if only engines that do not run have settings.
+    fn review_engine(&self) -> Option<Remark> {
+        let default = Settings::default();
+        let mut configured = [
+            (self.flink != default.flink, Engine::Flink, "flink", "flink"),
+            (self.streams != default.streams, Engine::KafkaStreams, "streams", "kafka-streams"),
+            (self.spark != default.spark, Engine::Spark, "spark", "spark"),
+        ]
+        .into_iter()
+        .filter(|(is_configured, ..)| *is_configured);
+        if configured.clone().any(|(_, engine, ..)| engine == self.engine) {
+            return None;
+        }
+        let (.., key, name) = configured.next()?;
+        let message =
+            format!("the `{key}` settings have no effect, because another engine runs the job");
+        Some(Remark {
+            is_error: false,
+            ..error(key, &message, &format!("set `engine = \"{name}\"`"))
+        })
+    }
+
     fn review_combinations(&self) -> impl Iterator<Item = Remark> {
         let Settings { job, spark, engine, .. } = &**self;
         let has_receiver = *engine == Engine::Spark && spark.receiver;
@@ -62,7 +87,17 @@ impl Config {
             "streams.transaction.timeout.ms"
         };
         let timeout = self.job_producer().transaction_timeout_ms;
+        let consumer = self.job_consumer();
         let rules = [
+            (
+                self.streams.session_timeout.or(self.streams.heartbeat_interval).is_some()
+                    && consumer.session_timeout_ms <= consumer.heartbeat_interval_ms,
+                error(
+                    "streams",
+                    "`session.timeout.ms` must exceed `heartbeat.interval.ms`",
+                    "allow at least three heartbeats per session",
+                ),
+            ),
             (
                 job.window.is_some() && !job.count,
                 error("job.window", "windows require `count = true`", "remove `window` or `count`"),
@@ -133,6 +168,7 @@ impl protocol::Config for Config {
     fn review(&self, round_trip: Span) -> Vec<Remark> {
         let mut remarks = self.kafka.review(round_trip);
         remarks.extend(self.review_limits().chain(self.review_combinations()));
+        remarks.extend(self.review_engine());
         if let Err(message) = &self.samplers {
             remarks.push(error("input", message, "correct the `keys` or `delay` distribution"));
         }

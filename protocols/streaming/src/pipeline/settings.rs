@@ -170,7 +170,9 @@ table! {
     #[schemars(extend("x-properties" = "application.* bootstrap.servers client.id default.* \
         num.stream.threads replication.factor state.* rocksdb.* metrics.* security.* ssl.* sasl.* \
         producer.* consumer.* acceptable.recovery.lag max.warmup.replicas max.task.idle.ms \
-        probing.rebalance.interval.ms task.timeout.ms topology.optimization"))]
+        probing.rebalance.interval.ms task.timeout.ms topology.optimization main.consumer.* \
+        restore.consumer.* global.consumer.* admin.* topic.* auto.* delivery.timeout.ms \
+        request.timeout.ms max.poll.records acks retries"))]
     Streams {
         /// Whether commits use transactions. Default "at_least_once".
         "processing.guarantee" guarantee: Processing = Processing::AtLeastOnce,
@@ -180,15 +182,39 @@ table! {
         /// Additional instances that keep a copy of each store. Default 0.
         "num.standby.replicas" standbys: u64 = 0,
         /// Size of a store's cache, which combines updates until the next commit. Default 10485760.
+        #[schemars(extend("x-names" = "statestore.cache.max.bytes cache.max.bytes.buffering"))]
         "statestore.cache.max.bytes" cache_bytes: u64 = 10_485_760,
         /// Age at which Kafka aborts a transaction. Default 10000.
         #[schemars(range(min = 1))]
+        #[schemars(extend("x-names" = "producer.transaction.timeout.ms transaction.timeout.ms"))]
         "transaction.timeout.ms" transaction_timeout: Millis = Millis(10_000),
+        /// Time without a heartbeat until an instance's tasks move. Default: the value in `consumer`.
+        #[schemars(range(min = 1))]
+        #[schemars(extend("x-range" = "above the heartbeat interval"))]
+        #[schemars(extend("x-names" = consumer_names("session.timeout.ms")))]
+        "session.timeout.ms" session_timeout: Option<Millis> = None,
+        /// Interval between an instance's heartbeats. Default: the value in `consumer`.
+        #[schemars(range(min = 1))]
+        #[schemars(extend("x-range" = "below the session timeout"))]
+        #[schemars(extend("x-names" = consumer_names("heartbeat.interval.ms")))]
+        "heartbeat.interval.ms" heartbeat_interval: Option<Millis> = None,
+        /// Time without a poll until an instance leaves its group. Default: the value in `consumer`.
+        #[schemars(range(min = 1))]
+        #[schemars(extend("x-names" = consumer_names("max.poll.interval.ms")))]
+        "max.poll.interval.ms" max_poll_interval: Option<Millis> = None,
+        /// Any value enables static membership. Default: the value in `consumer`.
+        #[schemars(extend("x-names" = consumer_names("group.instance.id")))]
+        "group.instance.id" group_instance_id: Option<String> = None,
         /// Whether to emit only final window results, like `untilWindowCloses`. Default false.
         "suppress" suppress: bool = false,
         /// Time to apply one changelog record. Default 10us.
         "restore_cost" restore_cost: Span = Span::micros(10),
     }
+}
+
+/// The names under which Kafka Streams accepts a consumer setting, by precedence.
+fn consumer_names(name: &str) -> String {
+    format!("main.consumer.{name} consumer.{name} {name}")
 }
 
 /// The guarantee of Kafka Streams.

@@ -7,8 +7,8 @@ use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Invariant, Monitor, Note, Shared};
 use rehearsal_sim::time::SimTime;
 
-use super::Event;
 use super::ledger::{Count, Ledger, Outcome};
+use super::{Event, replication};
 
 pub(crate) const INVARIANTS: &[Invariant<Event>] = &[
     Invariant {
@@ -29,6 +29,8 @@ pub(crate) const INVARIANTS: &[Invariant<Event>] = &[
         citation: "exactly-once state",
         new: |cluster| monitor(cluster, exact_counts),
     },
+    replication::COMMITTED_SURVIVES,
+    replication::REPLICAS_AGREE,
 ];
 
 /// Returns the description of a violation.

@@ -188,26 +188,54 @@ impl Ledger {
         }
     }
 
-    /// The longest time in which records were in flight and consumers received no new one.
+    /// The longest time in which records of one [`Scope`] were in flight and consumers received none.
     pub(super) fn longest_stall(&self, end: SimTime) -> u64 {
-        let mut journeys = Vec::new();
+        let mut journeys = BTreeMap::<_, Vec<_>>::new();
+        let mut output_of_key = BTreeMap::new();
         for (id, record) in &self.records {
-            journeys.extend(
-                record.items.iter().filter_map(|item| Some((item.consumed?.1.0, record.sent.0))),
-            );
-            if (Outcome::InOutput..=Outcome::InProducer).contains(&self.outcome(*id, record)) {
-                journeys.push((end.0, record.sent.0));
+            let input = record.read.map(|read| read.0).or(record.acked.map(|acked| acked.0));
+            for item in &record.items {
+                let outcome = record.read.map_or_else(
+                    || self.outcome(*id, record),
+                    |read| self.item_outcome(item, read),
+                );
+                let arrived = match item.consumed {
+                    Some(((partition, _), at)) => {
+                        output_of_key.insert(item.row.0, partition);
+                        at
+                    }
+                    None if (Outcome::InOutput..=Outcome::InProducer).contains(&outcome) => end,
+                    None => continue,
+                };
+                let output = output_of_key.get(&item.row.0).copied();
+                let scopes = [Some(Scope::All), input.map(Scope::Input), output.map(Scope::Output)];
+                for scope in scopes.into_iter().flatten() {
+                    journeys.entry(scope).or_default().push((arrived.0, record.sent.0));
+                }
             }
         }
-        journeys.sort_unstable();
-        let (mut longest, mut oldest) = (0, u64::MAX);
-        while let Some((arrived, sent)) = journeys.pop() {
-            oldest = oldest.min(sent);
-            let previous = journeys.last().map_or(0, |(arrived, _)| *arrived);
-            longest = longest.max(arrived.saturating_sub(previous.max(oldest)));
-        }
-        longest
+        journeys.into_values().map(longest_gap).max().unwrap_or(0)
     }
+}
+
+/// What can stall: the whole pipeline, or one partition of its input or output.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Scope {
+    All,
+    Input(u16),
+    Output(u16),
+}
+
+/// The longest time without an arrival while an item was under way. Pairs are arrival and send times.
+fn longest_gap(mut journeys: Vec<(u64, u64)>) -> u64 {
+    journeys.sort_unstable();
+    let (mut longest, mut oldest) = (0, u64::MAX);
+    while let Some((arrived, sent)) = journeys.pop() {
+        oldest = oldest.min(sent);
+        let previous = journeys.last().map_or(0, |(arrived, _)| *arrived);
+        longest = longest.max(arrived.saturating_sub(previous.max(oldest)));
+    }
+    longest
 }
 
 impl Ghost<Event> for Ledger {

@@ -2,6 +2,7 @@
 
 mod checks;
 mod ledger;
+mod replication;
 
 use rehearsal_protocols_messaging::kafka;
 use rehearsal_sim::assessment::{Assessment, JobStatus};
