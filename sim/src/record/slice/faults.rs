@@ -113,7 +113,7 @@ impl<'a> Slice<'a, '_> {
     fn as_drop(&self, mut row: Row<'a>) -> Option<Row<'a>> {
         let text = row.text();
         if is_about_connection(&row) && text.contains(" dropped ") {
-            let peer = text.split_once(" with ")?.1.split_once(':')?.0;
+            let peer = text.rsplit_once("(peer ")?.1.split_once(')')?.0;
             row.peer = self.record.nodes.iter().position(|node| node.name == peer)?.try_into().ok();
             return Some(row);
         }
