@@ -10,9 +10,9 @@ fn latency_follows_the_checkpoint_interval_in_every_command() {
     let matrix = "run job.toml --matrix dataflow.checkpointing.interval=500ms,1s --seeds 1";
     let all = place.run_line(&format!("{matrix} --json --export out")).exits(0).json();
     let csv = place.read("out/p50-end-to-end-latency-by-dataflow-checkpointing-interval.csv");
-    // With commits at 0.2 s plus whole intervals, the median waits are 283 and 567 ms, plus transit.
+    // The job also commits when its input ends, so the median wait is half an interval, plus transit.
     let medians = column(&csv, "p50");
-    assert!((283.0..303.0).contains(&medians[0]) && (567.0..587.0).contains(&medians[1]), "{csv}");
+    assert!((250.0..270.0).contains(&medians[0]) && (500.0..520.0).contains(&medians[1]), "{csv}");
     let traced = place.run_line("run job.toml --seed 1 --json").exits(0).json();
     for metric in ["latency_p50_ns", "latency_p99_ns"] {
         assert_eq!(traced["metrics"][metric], all["points"][1]["metrics"][metric]);

@@ -164,7 +164,7 @@ error: unknown key `los` in [network]
   | ^^^^^^^^^^^
   |
   = help: did you mean `loss`?
-  = help: [network] accepts `latency`, `loss`, `duplicate`, `order`, `corrupt`, `burst`, `bandwidth`, `queue`, `sharing`, `refuse` and `link`
+  = help: [network] accepts `latency`, `loss`, `duplicate`, `order`, `corrupt`, `burst`, `bandwidth`, `queue`, `sharing`, `refuse`, `drop_in_flight`, `connections`, `connect_timeout`, `idle_timeout`, `keepalive`, `user_timeout`, `retransmit_timeout`, `max_retransmit_timeout` and `link`
 
 error: unknown unit \"parsecs\" in \"5 parsecs\"
  --> --set:1:10

@@ -80,7 +80,12 @@ impl Broker {
                     self.log(Record::Stored(item), fx);
                 }
                 let done = Rpc::Response(request, Message::Done);
-                mutant!(fx, Bug::AcceptBeforeSync, fx.send_synced(from, done), fx.send(from, done));
+                mutant!(
+                    fx,
+                    Bug::MessageAcceptedBeforeSync,
+                    fx.send_synced(from, done),
+                    fx.send(from, done)
+                );
             }
             Input::Message { from, body: Rpc::Request(request, Message::Delete(id)) } => {
                 if self.messages.contains_key(&id) {

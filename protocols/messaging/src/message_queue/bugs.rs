@@ -4,7 +4,7 @@ use rehearsal_sim::bug::{BugInfo, PlantedBug};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Bug {
-    AcceptBeforeSync,
+    MessageAcceptedBeforeSync,
     DeleteOnReceipt,
     DeleteNotLogged,
     ReceiveCountNotLogged,
@@ -12,7 +12,7 @@ pub(crate) enum Bug {
 
 impl PlantedBug for Bug {
     const ALL: &'static [Bug] = &[
-        Bug::AcceptBeforeSync,
+        Bug::MessageAcceptedBeforeSync,
         Bug::DeleteOnReceipt,
         Bug::DeleteNotLogged,
         Bug::ReceiveCountNotLogged,
@@ -21,7 +21,7 @@ impl PlantedBug for Bug {
     fn info(self) -> BugInfo {
         const WRITE_AHEAD: &str = "a violation of the write-ahead rule";
         let (slug, property, sentence, source) = match self {
-            Bug::AcceptBeforeSync => (
+            Bug::MessageAcceptedBeforeSync => (
                 "message-accepted-before-sync",
                 "at_least_once",
                 "a broker accepts a message before it is durable",

@@ -46,7 +46,7 @@ impl Consumer {
         if !item.is_poison {
             let latency = fx.wall().0.saturating_sub(item.created.0);
             fx.spread_of(&self.lane, "latency_ns", 1, latency..=latency);
-            fx.sum_of(&self.lane, "records", 1);
+            fx.sum_of(&self.lane, "Processing rate (messages)", 1);
             fx.count("processed", 1);
             fx.note(Event::Processed { id: item.id, key: item.key });
             self.delete(broker, item, fx);
