@@ -101,7 +101,7 @@ fn at_least_once_replay_overcounts_only_with_a_changelog() {
 fn a_failed_flink_job_stays_failed() {
     let faults = vec![crash(WORKER, 11_990, true), crash(COORDINATOR, 14_000, true)];
     let metrics = run("flink", faults, |table| {
-        table["flink"] = json!({ "restart-strategy": { "never": {} } })
+        table["flink"] = json!({ "restart-strategy": { "never": {} } });
     });
     assert_eq!([metrics["jobs_failed"], metrics["delivered"]], [1, 40]);
 }
