@@ -229,15 +229,17 @@ impl Tree {
     /// Joins the steps at the end of a parsed path that form one key with dots in it.
     pub(crate) fn with_dotted_keys(&self, path: &Path) -> Path {
         let mut tree = self;
-        for (depth, step) in path.0.iter().enumerate() {
-            let has_dots =
-                tree.table().is_some_and(|table| table.keys().any(|key| key.contains('.')));
-            let key = has_dots.then(|| Path(path.0[depth..].to_vec()).to_string());
-            if let Some(key) = key.filter(|key| tree.get(key).is_some()) {
+        for (depth, step) in path.0.iter().enumerate().take(path.0.len().saturating_sub(1)) {
+            if let Some(next) = tree.step(step).filter(|next| !matches!(next.data, Data::Scalar(_)))
+            {
+                tree = next;
+                continue;
+            }
+            let key = Path(path.0[depth..].to_vec()).to_string();
+            if tree.get(&key).is_some() {
                 return Path(path.0[..depth].to_vec()).key(&key);
             }
-            let Some(next) = tree.step(step) else { break };
-            tree = next;
+            break;
         }
         path.clone()
     }
