@@ -11,11 +11,14 @@ use crate::{diagnose, toml_text};
 
 /// Ends the example of a recursive type.
 const MAX_DEPTH: usize = 6;
+/// Each error costs a search of the whole tree, and far fewer than this are shown.
+const MAX_ERRORS: usize = 200;
 
 /// Replaces each error about such a name by one with an example from the schema.
 pub(crate) fn explain(findings: &mut [Finding], tree: &Tree, catalog: &[Entry]) {
     let mut root = None;
-    for finding in findings.iter_mut().filter(|finding| finding.severity() == Severity::Error) {
+    let errors = findings.iter_mut().filter(|finding| finding.severity() == Severity::Error);
+    for finding in errors.take(MAX_ERRORS) {
         let Some(site) = finding.site().cloned() else { continue };
         let Some((path, name)) = word_at(tree, &site) else { continue };
         let root = &*root.get_or_insert_with(|| complete_schema(catalog));
