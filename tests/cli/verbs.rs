@@ -162,3 +162,11 @@ fn arrivals_are_set_in_place_of_a_file() {
     let said = place.run(&["run", "over.toml", "--json"]).exits(0);
     assert_eq!(said.json()["operations"]["called"], 1);
 }
+
+#[test]
+fn the_pipeline_starter_is_inconclusive_without_a_network() {
+    let place = Place::new();
+    place.run_line("new pipeline --out p.toml").exits(0);
+    place.run_line("run p.toml --no-trace").exits(0);
+    place.run_line("run p.toml --no-trace --set network.loss=1").exits(3);
+}

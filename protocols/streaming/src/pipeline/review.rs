@@ -162,7 +162,9 @@ impl protocol::Config for Config {
          broker.min.insync.replicas = 2\n\
          broker.broker.session.timeout.ms = 4000\n\
          consumer.auto.offset.reset = \"earliest\"\n\
-         consumer.isolation.level = \"read_committed\"\n",
+         consumer.isolation.level = \"read_committed\"\n\
+         \n[[expect]]                # the job finishes\n\
+         progress = true\n",
     );
 
     fn review(&self, round_trip: Span) -> Vec<Remark> {
