@@ -15,6 +15,7 @@
 
 #![deny(missing_docs)]
 
+mod aliases;
 mod amounts;
 mod diagnose;
 #[doc(hidden)]

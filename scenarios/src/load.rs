@@ -9,6 +9,7 @@ use rehearsal_sim::plan::Plan;
 use rehearsal_sim::simulation::Digest;
 use serde_json::Value;
 
+use crate::aliases;
 use crate::diagnose;
 use crate::files::{self, Found, Origin};
 use crate::language::TheoryTable;
@@ -110,7 +111,7 @@ impl fmt::Debug for Loaded {
 /// Returns all diagnostics, with source locations, if the scenario is invalid or if it has a matrix
 /// and no point was requested.
 pub fn load(request: &Request<'_>, catalog: &[Entry]) -> Result<Loaded, Report> {
-    open(request)?.one(catalog)
+    open(request, catalog)?.one(catalog)
 }
 
 /// Like [`load`], but reads from memory. `request.source` names the scenario, which cannot extend
@@ -128,7 +129,7 @@ pub fn load_text(text: &[u8], request: &Request<'_>, catalog: &[Entry]) -> Resul
 /// # Errors
 /// Returns all diagnostics, with source locations, if any point is invalid.
 pub fn load_all(request: &Request<'_>, catalog: &[Entry]) -> Result<Variants, Report> {
-    open(request)?.all(catalog)
+    open(request, catalog)?.all(catalog)
 }
 
 /// Like [`load_all`], but reads from memory. `request.source` names the scenario.
@@ -177,8 +178,10 @@ pub fn load_snapshot(
     }
 }
 
-fn open(request: &Request<'_>) -> Result<Draft, Report> {
-    match files::open(request.source) {
+fn open(request: &Request<'_>, catalog: &[Entry]) -> Result<Draft, Report> {
+    let by_alias =
+        |error| aliases::scenario(request.source, catalog).map(files::built_in).ok_or(error);
+    match files::open(request.source).or_else(by_alias) {
         Ok(found) => Draft::read(found, request),
         Err(finding) => Err(Report::new(Sources::default(), vec![finding])),
     }
@@ -325,6 +328,7 @@ impl Draft {
             matrix.set(&mut tree, number, &mut findings);
             matrix.point(number)
         });
+        findings.extend(aliases::resolve(&mut tree, catalog).err());
         let mut fingerprint = self.fingerprint;
         let (texts, sources) = (&self.texts, &mut self.sources);
         Expander { texts, sources, fingerprint: &mut fingerprint, findings: &mut findings }.expand(

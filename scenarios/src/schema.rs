@@ -109,7 +109,8 @@ pub(crate) fn complete_schema(catalog: &[Entry]) -> Value {
     for (name, section) in sections {
         root["properties"][name] = section;
     }
-    let names: Vec<&str> = catalog.iter().map(|entry| entry.name).collect();
+    let aliases = catalog.iter().flat_map(Entry::aliases).copied();
+    let names: Vec<&str> = catalog.iter().map(|entry| entry.name).chain(aliases).collect();
     root["properties"]["protocol"]["enum"] = json!(names);
     for entry in catalog {
         root["properties"][entry.name] = protocol(entry, &mut definitions);

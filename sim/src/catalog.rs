@@ -176,7 +176,7 @@ impl Entry {
             bugs: bugs::<P>,
             config_schema: config_schema::<P::Config>,
             config_default: config_default::<P::Config>,
-            configure: configure::<P::Config>,
+            configure: layout::configure::<P>,
             review: review::<P::Config>,
             review_cluster: review_cluster::<P::Config>,
             review_beside: review_beside::<P::Config>,
@@ -258,9 +258,6 @@ fn vary<C: Config>(config: &ErasedConfig, rng: &mut Stream, round_trip: Span, co
 
 #[inline(never)]
 fn configure<C: Config>(table: &Value) -> Result<ErasedConfig, ConfigError> {
-    if let Some(layout) = layout::answer::<C>(table) {
-        return Ok(layout);
-    }
     match C::extension() {
         Some(extension) => (extension.configure)(table),
         None => Ok(ErasedConfig(Arc::new(parse::<C>(table)?))),

@@ -308,6 +308,8 @@ pub trait Protocol: Sized + Debug + 'static {
     const NAME: &'static str;
     /// A one-sentence description.
     const SUMMARY: &'static str;
+    /// Other names that scenarios and the command line accept for [`Protocol::NAME`].
+    const ALIASES: &'static [&'static str] = &[];
     /// The invariants checked during a run.
     const INVARIANTS: &'static [Invariant<Self::Event>];
     /// Registers further invariants, written as closures over events or node states.

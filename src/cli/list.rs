@@ -160,7 +160,7 @@ fn protocol_items(entry: &Entry, what: What) -> Vec<Value> {
             let roles: Value = (entry.roles)().iter().map(|role| json!({ "name": role.plural, "default_count": role.default_count })).collect();
             let fields = json!({
                 "roles": roles, "operations": entry.operations, "messages": entry.messages,
-                "timers": entry.timers, "events": entry.events,
+                "timers": entry.timers, "events": entry.events, "aliases": entry.aliases(),
             });
             vec![item(protocol, entry.summary, fields)]
         }
@@ -204,7 +204,7 @@ fn demos(out: &mut String) -> fmt::Result {
 }
 
 fn protocol(out: &mut String, entry: &Entry) -> fmt::Result {
-    writeln!(out, "{BOLD}{}{PLAIN}  {}", entry.name, entry.summary)?;
+    writeln!(out, "{BOLD}{}{PLAIN}{}  {}", entry.name, also(entry.aliases()), entry.summary)?;
     let roles: Vec<String> = (entry.roles)()
         .iter()
         .map(|role| format!("{} (default {})", role.plural, role.default_count))

@@ -19,7 +19,7 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
-    let Some(entry) = catalog.iter().find(|entry| entry.name == args.protocol) else {
+    let Some(entry) = Entry::find(catalog, &args.protocol) else {
         let names: Vec<&str> = catalog.iter().map(|entry| entry.name).collect();
         return Err(Failure::new(
             format!("unknown protocol `{}`", say::clean(&args.protocol)),
@@ -27,7 +27,7 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
         ));
     };
     let text = rehearsal_scenarios::starter(entry);
-    let path = args.out.clone().unwrap_or_else(|| PathBuf::from(format!("{}.toml", entry.name)));
+    let path = args.out.clone().unwrap_or_else(|| PathBuf::from(format!("{}.toml", args.protocol)));
     probe_output(&path, Kind::Starter)?;
     put_file(&path, text)?;
     if is_stdout(&path) {

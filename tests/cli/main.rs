@@ -1,6 +1,7 @@
 //! The command line as its users meet it: the binary is started, and what it prints, writes and
 //! returns is compared with its contract (exit codes, fields, folders).
 
+mod aliases;
 mod browser;
 mod causal_chains;
 mod check;

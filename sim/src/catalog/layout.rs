@@ -1,12 +1,12 @@
-//! Access to the items of [`Config`] that have no field in [`Entry`] (decision 0008).
+//! Access to the items of [`Protocol`] and [`Config`] that have no field in [`Entry`] (decision 0008).
 
 use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::{Entry, open};
+use super::{ConfigError, Entry, open};
 use crate::plan::ErasedConfig;
-use crate::protocol::{Config, NodeGroups, Remark};
+use crate::protocol::{Config, NodeGroups, Protocol, Remark};
 use crate::time::Span;
 
 /// The reserved argument of [`Entry::configure`].
@@ -14,26 +14,42 @@ const QUERY: &str = "rehearsal:layout";
 
 #[derive(Clone, Copy)]
 struct Layout {
+    aliases: &'static [&'static str],
     has_groups: bool,
     groups: fn(&ErasedConfig) -> Option<NodeGroups>,
     review: fn(&ErasedConfig, Span) -> Vec<(String, Remark)>,
     starter: Option<&'static str>,
 }
 
-pub(super) fn answer<C: Config>(query: &Value) -> Option<ErasedConfig> {
-    let layout = Layout {
-        has_groups: C::NODE_GROUPS.is_some(),
-        groups: |config| Some(C::NODE_GROUPS?(open(config))),
-        review: |config, round_trip| open::<C>(config).review_nested(round_trip),
-        starter: C::STARTER,
-    };
-    (query == QUERY).then(|| ErasedConfig(Arc::new(layout)))
+#[inline(never)]
+pub(super) fn configure<P: Protocol>(table: &Value) -> Result<ErasedConfig, ConfigError> {
+    if table != QUERY {
+        return super::configure::<P::Config>(table);
+    }
+    Ok(ErasedConfig(Arc::new(Layout {
+        aliases: P::ALIASES,
+        has_groups: P::Config::NODE_GROUPS.is_some(),
+        groups: |config| Some(P::Config::NODE_GROUPS?(open(config))),
+        review: |config, round_trip| open::<P::Config>(config).review_nested(round_trip),
+        starter: P::Config::STARTER,
+    })))
 }
 
 #[doc(hidden)]
 impl Entry {
     fn layout(&self) -> Option<Layout> {
         (self.configure)(&QUERY.into()).ok()?.0.downcast_ref().copied()
+    }
+
+    /// See [`Protocol::ALIASES`].
+    pub fn aliases(&self) -> &'static [&'static str] {
+        self.layout().map_or(&[], |layout| layout.aliases)
+    }
+
+    /// The entry with this name, or else with this alias.
+    pub fn find<'c>(catalog: &'c [Entry], name: &str) -> Option<&'c Entry> {
+        let by_alias = || catalog.iter().find(|entry| entry.aliases().contains(&name));
+        catalog.iter().find(|entry| entry.name == name).or_else(by_alias)
     }
 
     /// Whether the settings, rather than `[cluster]`, declare the nodes of the first role.

@@ -155,6 +155,7 @@ type Fx<'a> = Effects<'a, SharedSet>;
 
 impl Protocol for SharedSet {
     const NAME: &'static str = "shared-set";
+    const ALIASES: &'static [&'static str] = &["abd"];
     const SUMMARY: &'static str = "a set with leaderless quorum replication (ABD)";
     const INVARIANTS: &'static [Invariant<Event>] = &[invariants::stamps_grow::INVARIANT];
     const METRICS: &'static [&'static str] = &["asked_again", "written_back"];

@@ -1,0 +1,33 @@
+//! Replaces a protocol's alias with its name.
+
+use rehearsal_sim::catalog::Entry;
+
+use crate::library::{self, Bundled};
+use crate::report::Finding;
+use crate::tree::Tree;
+
+/// The bundled scenario that `ALIAS/NAME` refers to.
+pub(crate) fn scenario(source: &str, catalog: &[Entry]) -> Option<&'static Bundled> {
+    let (topic, name) = source.split_once('/')?;
+    library::find(&format!("{}/{name}", Entry::find(catalog, topic)?.name))
+}
+
+/// Renames the value of `protocol` and the protocol's table.
+pub(crate) fn resolve(tree: &mut Tree, catalog: &[Entry]) -> Result<(), Finding> {
+    let Some(table) = tree.table_mut() else { return Ok(()) };
+    let Some(protocol) = table.get_mut("protocol") else { return Ok(()) };
+    let Some(entry) = protocol.as_str().and_then(|name| Entry::find(catalog, name)) else {
+        return Ok(());
+    };
+    protocol.data = Tree::string(entry.name, protocol.site.clone()).data;
+    let is_free = |alias: &&&str| catalog.iter().all(|other| other.name != **alias);
+    for alias in entry.aliases().iter().filter(is_free) {
+        let Some(settings) = table.remove(*alias) else { continue };
+        if table.contains_key(entry.name) {
+            let message = format!("`{alias}` and `{}` name the same table", entry.name);
+            return Err(Finding::error(settings.key, message).help("use one of the two names"));
+        }
+        table.insert(entry.name.to_owned(), settings);
+    }
+    Ok(())
+}

@@ -1,0 +1,21 @@
+//! Other names for protocols.
+
+use crate::support::Place;
+
+#[test]
+fn an_alias_gives_the_same_run_as_the_name() {
+    let place = Place::new();
+    let digest =
+        |source: &str| place.run(&["run", source, "--json"]).exits(0).json()["digest"].clone();
+    for (alias, name) in [("chain-replication", "counter"), ("abd", "shared-set")] {
+        assert!(place.run_line("list protocols").out.contains(&format!("{name} (also {alias})")));
+        assert_eq!(digest(&format!("{alias}/swarm")), digest(&format!("{name}/swarm")));
+        place.run(&["new", alias]).exits(0);
+        let file = format!("{alias}.toml");
+        let renamed = place.read(&file).replace(name, alias);
+        place.write("renamed.toml", &renamed);
+        assert_eq!(digest("renamed.toml"), digest(&file));
+        place.write("both.toml", format!("{renamed}\n[{name}]\n"));
+        assert!(place.run_line("run both.toml").exits(2).err.contains("name the same table"));
+    }
+}
