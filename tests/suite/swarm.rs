@@ -140,3 +140,16 @@ fn days_find_planted_bugs() {
 
 const ACK_BEFORE_SYNC: u64 = 93;
 const VOTE_NOT_PERSISTED: u64 = 2;
+
+#[test]
+fn listed_roles_get_node_faults() {
+    let generated = |roles: &str| -> String {
+        let loaded = &crate::support::bundled("paxos/swarm", &[format!("swarm.roles={roles}")])[0];
+        (0..20).map(|seed| loaded.drawn(seed).unwrap().unwrap().text).collect()
+    };
+    let (with, without) = (generated("learners"), generated("acceptors"));
+    for kind in ["crash", "pause", "isolate"] {
+        let fault = format!("{kind} = \"learner1\"");
+        assert!(with.matches(&fault).count() > without.matches(&fault).count(), "{kind}");
+    }
+}

@@ -22,6 +22,9 @@ pub(crate) struct SwarmTable {
     pub(crate) families: Option<Names>,
     /// Fault families to exclude.
     pub(crate) without: Option<Names>,
+    /// Cluster roles that the `crash`, `pause` and `partition` families also target, such as
+    /// `["clients"]`. The protocol's first role is always targeted.
+    pub(crate) roles: Option<Names>,
     /// Possible node counts for the protocol's first role, chosen uniformly.
     #[schemars(extend("default" = [1, 2, 3, 4, 5, 6, 7]))]
     pub(crate) sizes: Option<Vec<u32>>,

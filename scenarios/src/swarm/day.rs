@@ -50,6 +50,7 @@ pub(super) fn generate(
         }
         let mut draft = Draft::default();
         (family.draw)(&mut Dice::of(seed, family.number), &setting, &mut draft);
+        draft.faults.extend(swarm.roles.faults(family, seed, &setting));
         if !draft.is_empty() {
             drawn.push(family.name);
         }

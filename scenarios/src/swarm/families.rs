@@ -37,12 +37,12 @@ impl Setting {
     }
 
     /// From the shortest of what matters to a good part of the time there is.
-    fn gaps(&self, dice: &mut Dice) -> Value {
+    pub(super) fn gaps(&self, dice: &mut Dice) -> Value {
         dice.gaps(Span::millis(200), Span(self.heal.0 / 2))
     }
 
     /// How long something lasts.
-    fn lasts(&self, dice: &mut Dice) -> Value {
+    pub(super) fn lasts(&self, dice: &mut Dice) -> Value {
         text(dice.span(Span::millis(5), Span(self.heal.0 / 3)))
     }
 }

@@ -11,6 +11,7 @@
 mod day;
 mod dice;
 mod families;
+mod roles;
 mod space;
 
 use std::borrow::Cow;
@@ -32,6 +33,7 @@ use crate::tree::Path;
 use crate::values::Names;
 use dice::Dice;
 use families::{FAMILIES, Family};
+use roles::Roles;
 
 pub(crate) use families::{families, names};
 pub use space::SearchSpace;
@@ -50,6 +52,7 @@ pub struct Swarm {
     entry: Entry,
     profiles: [u32; 4],
     families: Vec<&'static Family>,
+    roles: Roles,
     sizes: Vec<u32>,
     limits: bool,
     reaches: Vec<String>,
@@ -82,6 +85,8 @@ const SUBJECT_LIMITS: u32 = 1_003;
 const SUBJECT_POINTS: u32 = 1_004;
 /// Whether a family is on: this and its number.
 const SUBJECT_IS_ON: u32 = 2_000;
+/// Added to a family's number for its faults on other roles.
+const SUBJECT_ROLES: u32 = 3_000;
 
 /// A day that was drawn.
 #[derive(Clone, Debug)]
@@ -155,6 +160,10 @@ impl Swarm {
             None => Vec::new(),
             Some(names) => reached(desk, names, &path.key("reaches"), entry)?,
         };
+        let roles = match &table.roles {
+            None => Roles::default(),
+            Some(names) => Roles::read(desk, names, plan, entry)?,
+        };
         let heal = heal_time(plan);
         let mut base = desk.tree.to_json();
         for key in ["swarm", "matrix", "extends"] {
@@ -169,6 +178,7 @@ impl Swarm {
             entry: *entry,
             profiles,
             families,
+            roles,
             sizes,
             limits: table.limits.unwrap_or(true),
             reaches,

@@ -1,0 +1,67 @@
+//! Faults for the cluster roles that `swarm.roles` lists.
+
+use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::plan::Plan;
+use serde_json::{Value, json};
+
+use super::SUBJECT_ROLES;
+use super::dice::Dice;
+use super::families::{Family, Setting};
+use crate::read::Desk;
+use crate::report::Finding;
+use crate::resolve::each;
+use crate::suggest;
+use crate::tree::Path;
+use crate::values::Names;
+
+/// The node names of each listed role, except the protocol's first role.
+#[derive(Default)]
+pub(super) struct Roles(Vec<Vec<String>>);
+
+impl Roles {
+    pub(super) fn read(
+        desk: &mut Desk<'_>,
+        names: &Names,
+        plan: &Plan,
+        entry: &Entry,
+    ) -> Option<Roles> {
+        let known: Vec<&str> = (entry.roles)().iter().map(|role| role.plural).collect();
+        let mut roles = Vec::new();
+        for (name, at) in each(names, &Path::of("swarm").key("roles")) {
+            let Some(role) = known.iter().position(|known| *known == name) else {
+                let help = format!("available roles: {}", suggest::list(known.iter().copied()));
+                desk.say(
+                    Finding::error(desk.site(&at), format!("unknown role \"{name}\"")).help(help),
+                );
+                return None;
+            };
+            let nodes = plan.nodes.iter().filter(|node| node.role == role);
+            let nodes: Vec<String> = nodes.map(|node| node.name.clone()).collect();
+            if role > 0 && !nodes.is_empty() {
+                roles.push(nodes);
+            }
+        }
+        Some(Roles(roles))
+    }
+
+    /// Generates a family's recurring faults: for up to two nodes of each role.
+    pub(super) fn faults(&self, family: &Family, seed: u64, setting: &Setting) -> Vec<Value> {
+        let (kind, length) = match family.name {
+            _ if self.0.is_empty() => return Vec::new(),
+            "crash" => ("crash", "restart_after"),
+            "pause" => ("pause", "for"),
+            "partition" => ("isolate", "for"),
+            _ => return Vec::new(),
+        };
+        let random = &mut Dice::of(seed, SUBJECT_ROLES + family.number);
+        let mut faults = Vec::new();
+        for nodes in &self.0 {
+            for _ in 0..random.of_these(&[0, 1, 1, 2]).min(nodes.len()) {
+                let node = &nodes[random.stream().index(nodes.len())];
+                let (every, lasts) = (setting.gaps(random), setting.lasts(random));
+                faults.push(json!({ "every": every, length: lasts, kind: node }));
+            }
+        }
+        faults
+    }
+}
