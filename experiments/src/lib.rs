@@ -75,6 +75,8 @@ pub mod exec;
 #[doc(hidden)]
 pub mod files;
 #[doc(hidden)]
+pub mod grade;
+#[doc(hidden)]
 pub mod host;
 #[doc(hidden)]
 pub mod hunt;

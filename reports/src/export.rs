@@ -7,6 +7,7 @@ use rehearsal_sim::simulation::Digest;
 use serde::{Deserialize, Serialize};
 
 use crate::chart::Figure;
+use crate::chart::table::{Cell, Table};
 
 const MAX_NAME: usize = 100;
 
@@ -20,6 +21,13 @@ pub struct ExportedPlot {
     pub svg: String,
     /// The plotted values, with units in the headings.
     pub csv: String,
+}
+
+/// Formats text as CSV that a spreadsheet does not evaluate. Not a stable API.
+#[doc(hidden)]
+pub fn csv(headings: &[&str], rows: Vec<Vec<String>>) -> String {
+    let rows = rows.into_iter().map(|row| row.into_iter().map(Cell::Text).collect()).collect();
+    Table { rows, ..Table::new(headings) }.csv()
 }
 
 /// The plots of a run report.

@@ -19,6 +19,8 @@ mod aliases;
 mod amounts;
 mod diagnose;
 #[doc(hidden)]
+pub mod exercise;
+#[doc(hidden)]
 pub mod exhaustive;
 mod faults_page;
 mod files;

@@ -146,7 +146,7 @@ pub fn watch(formulas: &[&Formula]) -> Watch {
 const MAX_NAMED_NODES: usize = 1_100;
 
 /// The names that a run of this scenario has, metrics first.
-pub(super) fn names(loaded: &Loaded) -> Vec<String> {
+pub(crate) fn names(loaded: &Loaded) -> Vec<String> {
     let entry = &loaded.entry;
     let probes = entry.probes.iter().map(|probe| &probe.name);
     let metrics = entry.metrics.iter().chain(probes).chain(WORLD_METRICS);

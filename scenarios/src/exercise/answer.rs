@@ -1,0 +1,183 @@
+//! Applies an answer to the teacher's scenario. An answer can change only what its task permits.
+
+use std::fmt;
+
+use rehearsal_sim::time::Span;
+use serde_json::{Map, Value};
+
+use super::{Kind, Task};
+use crate::load::{Loaded, Request, load_text};
+use crate::report::Report;
+use crate::source::Sources;
+use crate::toml_text;
+use crate::tree::Tree;
+
+/// The keys that any submitted fault may have. A recurring fault would evade `max_faults`.
+const FAULT_KEYS: [&str; 8] =
+    ["at", "on", "after", "for", "restart_after", "from", "to", "messages"];
+
+/// The values that a student may give to a setting.
+pub enum Allowed {
+    /// One of these.
+    OneOf(Vec<Value>),
+    /// A number, a duration or a range of durations within these inclusive bounds.
+    Between([Value; 2]),
+}
+
+impl Allowed {
+    pub(super) fn of(value: &Value) -> Option<Allowed> {
+        if let Some(values) = value.as_array() {
+            return (!values.is_empty()).then(|| Allowed::OneOf(values.clone()));
+        }
+        let table = value.as_object().filter(|table| table.len() == 2)?;
+        let (min, max) = (table.get("min")?, table.get("max")?);
+        (quantity(min)? <= quantity(max)?).then(|| Allowed::Between([min.clone(), max.clone()]))
+    }
+
+    fn contains(&self, value: &Value) -> bool {
+        let [min, max] = match self {
+            Allowed::OneOf(values) => return values.contains(value),
+            Allowed::Between(bounds) => bounds,
+        };
+        let within = |value: &Value| {
+            value.is_string() == min.is_string()
+                && (quantity(min)..=quantity(max)).contains(&quantity(value))
+        };
+        match value.as_str() {
+            Some(range) => range.split("..").all(|end| within(&end.into())),
+            None => within(value),
+        }
+    }
+}
+
+impl fmt::Display for Allowed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Allowed::OneOf(values) => {
+                write!(f, "one of {}", toml_text::value(&values.clone().into()))
+            }
+            Allowed::Between([min, max]) => write!(f, "from {min} to {max}"),
+        }
+    }
+}
+
+/// A number, or a duration in nanoseconds.
+pub fn quantity(value: &Value) -> Option<f64> {
+    value.as_f64().or_else(|| Some(Span::parse(value.as_str()?).ok()?.0 as f64))
+}
+
+/// Parses an answer file into its answers by task id.
+///
+/// # Errors
+/// Returns the rendered syntax errors.
+pub fn answers(text: &str) -> Result<Map<String, Value>, String> {
+    let (mut sources, mut findings) = (Sources::default(), Vec::new());
+    let index = sources.add("answers", text);
+    match Tree::parse(&sources, index, &mut findings).map(|tree| tree.to_json()) {
+        Some(Value::Object(answers)) if findings.is_empty() => Ok(answers),
+        _ => Err(Report::new(sources, findings).render(false)),
+    }
+}
+
+impl Task {
+    /// The task's scenario with the faults or settings of an answer.
+    ///
+    /// # Errors
+    /// Explains why the answer is invalid or not permitted.
+    pub fn apply(&self, answer: &Value) -> Result<Loaded, String> {
+        match &self.kind {
+            Kind::Predict(..) | Kind::Program => Ok(self.scenario.clone()),
+            Kind::Break { faults: types, max_faults, .. } => {
+                let faults = answer.as_array().filter(|faults| faults.iter().all(Value::is_object));
+                let faults = faults.ok_or("the answer must be a list of fault tables")?;
+                if !(1..=*max_faults).contains(&faults.len()) {
+                    return Err(format!(
+                        "the answer has {} faults; give 1 to {max_faults}",
+                        faults.len()
+                    ));
+                }
+                let mut keys = faults.iter().filter_map(Value::as_object).flat_map(Map::keys);
+                if let Some(key) =
+                    keys.find(|key| !types.contains(key) && !FAULT_KEYS.contains(&key.as_str()))
+                {
+                    let (types, others) = (types.join(", "), FAULT_KEYS.join(", "));
+                    return Err(format!(
+                        "`{key}` is not permitted; a fault may have {types}, {others}"
+                    ));
+                }
+                self.reload(faults, &[])
+            }
+            Kind::Tune(_) => {
+                let mut set = Vec::new();
+                self.overrides("", answer, &mut set)?;
+                self.reload(&[], &set)
+            }
+        }
+    }
+
+    /// Flattens a table of permitted settings into `KEY=VALUE` overrides.
+    fn overrides(&self, prefix: &str, table: &Value, set: &mut Vec<String>) -> Result<(), String> {
+        let Kind::Tune(settings) = &self.kind else { return Ok(()) };
+        for (key, value) in table.as_object().ok_or("the answer must be a table of settings")? {
+            let key = format!("{prefix}{key}");
+            match settings.get(&key) {
+                Some(allowed) if allowed.contains(value) => {
+                    set.push(format!("{key}={}", toml_text::value(value)))
+                }
+                Some(allowed) => return Err(format!("`{key}` must be {allowed}")),
+                None if value.is_object() => self.overrides(&format!("{key}."), value, set)?,
+                None => {
+                    let keys: Vec<&str> = settings.keys().map(String::as_str).collect();
+                    return Err(format!(
+                        "`{key}` is not permitted; you may set {}",
+                        keys.join(", ")
+                    ));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that each tunable setting has a value that loads, so that no student is blamed for a
+    /// typing error in the exercise.
+    pub(super) fn check_settings(&self) -> Result<(), String> {
+        let Kind::Tune(settings) = &self.kind else { return Ok(()) };
+        if settings.is_empty() {
+            return Err("`tune` needs at least one setting".to_owned());
+        }
+        for (key, allowed) in settings {
+            let values = match allowed {
+                Allowed::OneOf(values) => &values[..],
+                Allowed::Between(bounds) => bounds,
+            };
+            let load = |value| self.reload(&[], &[format!("{key}={}", toml_text::value(value))]);
+            if let Err(why) = load(&values[0])
+                && values.iter().all(|value| load(value).is_err())
+            {
+                return Err(format!(
+                    "`{key}` cannot be tuned: {}",
+                    why.lines().next().unwrap_or_default()
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    fn reload(&self, faults: &[Value], set: &[String]) -> Result<Loaded, String> {
+        let original = &self.scenario;
+        let mut document = original.whole.as_object().expect("a scenario is a table").clone();
+        if let Value::Array(all) = document.entry("fault").or_insert(Value::Array(Vec::new())) {
+            all.extend_from_slice(faults);
+        }
+        let request = Request { set, ..Request::of(&self.id) };
+        let loaded =
+            load_text(toml_text::document(&document).as_bytes(), &request, &original.catalog);
+        let loaded = loaded.map_err(|report| report.render(false))?;
+        // A setting can switch off an expectation that has a `where` condition.
+        match original.plan.expectations.iter().find(|one| !loaded.plan.expectations.contains(one))
+        {
+            Some(lost) => Err(format!("the answer would remove the expectation `{}`", lost.text)),
+            None => Ok(loaded),
+        }
+    }
+}

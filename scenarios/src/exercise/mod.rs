@@ -1,0 +1,103 @@
+//! Exercise files and students' answers. Not a stable API.
+
+mod answer;
+mod read;
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use serde_json::Value;
+
+pub use self::answer::{Allowed, answers, quantity};
+use crate::load::Loaded;
+
+/// A list of graded tasks.
+pub struct Exercise {
+    /// The bundled name, or the file's stem.
+    pub name: String,
+    /// The heading of the handout.
+    pub title: String,
+    /// The file name and text of the program that students start from.
+    pub starter: Option<(String, String)>,
+    /// The tasks, in order.
+    pub tasks: Vec<Task>,
+}
+
+/// One question about one scenario.
+pub struct Task {
+    /// The key of its answer, which is also a valid file name.
+    pub id: String,
+    /// The text for the student.
+    pub question: String,
+    /// Shown after a wrong answer.
+    pub hint: Option<String>,
+    /// The score of a correct answer.
+    pub points: u32,
+    /// What the student submits.
+    pub kind: Kind,
+    /// The teacher's scenario.
+    pub scenario: Loaded,
+    runs: u32,
+}
+
+/// What a student submits for a task.
+pub enum Kind {
+    /// The value of this measure, within this relative tolerance.
+    Predict(String, f64),
+    /// Faults that violate a property.
+    Break {
+        /// The property's name.
+        property: String,
+        /// The permitted fault types.
+        faults: Vec<String>,
+        /// The maximum number of faults.
+        max_faults: usize,
+    },
+    /// Values for these settings, with which the scenario passes.
+    Tune(BTreeMap<String, Allowed>),
+    /// A program with which the scenario passes.
+    Program,
+}
+
+macro_rules! bundled {
+    ($($name:literal),*) => {
+        &[$(($name, include_str!(concat!("../../exercises/", $name)))),*]
+    };
+}
+
+/// The bundled exercises and their starter programs.
+const FILES: &[(&str, &str)] = bundled![
+    "paxos.toml",
+    "raft.toml",
+    "load-balancing.toml",
+    "checkpoint-recovery.toml",
+    "kafka.toml",
+    "quorums.toml"
+];
+
+/// The names of the bundled exercises.
+pub fn names() -> impl Iterator<Item = &'static str> {
+    FILES.iter().filter_map(|(file, _)| file.strip_suffix(".toml"))
+}
+
+/// Whether a measure is in nanoseconds.
+pub fn is_duration(measure: &str) -> bool {
+    measure.contains("_ns") && !measure.ends_with(".count")
+}
+
+impl Task {
+    /// The task's scenario as one file.
+    pub fn text(&self) -> String {
+        crate::toml_text::document(self.scenario.whole.as_object().expect("a scenario is a table"))
+    }
+
+    /// The seeds on which a student's answer is graded. A prediction or a fault schedule applies to
+    /// the one run in the handout, so the secret does not affect its seed.
+    pub fn seeds(&self, student: &str, secret: &str) -> Range<u64> {
+        let secret = if matches!(self.kind, Kind::Tune(_) | Kind::Program) { secret } else { "" };
+        // Feedback reveals seeds, so the hash must not be invertible.
+        let [a, b, c, d, ..] = md5::compute(Value::from([secret, student, &self.id]).to_string()).0;
+        let first = u64::from(u32::from_le_bytes([a, b, c, d]));
+        first..first + u64::from(self.runs)
+    }
+}
