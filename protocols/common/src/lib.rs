@@ -5,9 +5,11 @@ pub mod ballot;
 pub mod clerk;
 pub mod configuration;
 pub mod counter;
+pub mod detector;
 pub mod digest;
 pub mod disk;
 pub mod events;
+pub mod gossiper;
 pub mod hashing;
 pub mod kv;
 #[doc(hidden)]
@@ -19,3 +21,4 @@ pub mod roles;
 pub mod seeker;
 pub mod session;
 pub mod station;
+pub mod swim;
