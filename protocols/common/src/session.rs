@@ -121,6 +121,11 @@ impl<M: Machine> Replica<M> {
         }
     }
 
+    /// The state machine.
+    pub fn machine(&self) -> &M {
+        &self.machine
+    }
+
     /// Forgets what a session did, which no server may.
     pub fn forget(&mut self, session: Session) {
         self.answers.remove(&session);

@@ -17,6 +17,7 @@
 mod compaction;
 mod election;
 mod hints;
+mod host;
 mod membership;
 mod presence;
 mod reads;

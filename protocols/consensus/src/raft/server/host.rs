@@ -1,0 +1,38 @@
+//! Access for a protocol that embeds a server and serves reads or runs a lease of its own.
+
+use rehearsal_protocols_common::machine::Machine;
+use rehearsal_sim::effects::Effects;
+use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::time::Span;
+
+use super::{Rank, Server};
+use crate::raft::Raft;
+
+impl<M: Machine> Server<M> {
+    /// The local state machine, which may lag behind the committed log.
+    pub fn machine(&self) -> &M {
+        self.replica.machine()
+    }
+
+    /// The leader that this server follows, if it is a follower and knows one.
+    pub fn followed_leader(&self) -> Option<NodeId> {
+        if let Rank::Follower { leader } = self.rank { leader } else { None }
+    }
+
+    /// Whether this server leads and has applied all entries of earlier terms.
+    pub fn is_established_leader(&self) -> bool {
+        matches!(self.rank, Rank::Leader(_))
+            && self.log.term_at(self.last_applied) == Some(self.current_term)
+    }
+
+    /// Makes a leader step down if no majority has responded within `lease`. Does nothing without
+    /// `check_quorum`, whose timeout it shortens.
+    pub fn check_lease(&mut self, lease: Span, fx: &mut Effects<'_, Raft<M>>) {
+        if let Rank::Leader(leader) = &self.rank
+            && fx.config().check_quorum
+            && leader.rounds.silence(fx.now()) >= lease
+        {
+            self.follow(None, fx);
+        }
+    }
+}
