@@ -1,5 +1,7 @@
 //! Components that the protocol families share: clients, retries, state machines, hashing and queueing.
 
+#[doc(hidden)]
+pub mod acceptor;
 pub mod append_log;
 pub mod ballot;
 pub mod clerk;

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use rehearsal_protocols_common::acceptor::AcceptorState;
 use rehearsal_protocols_common::ballot::Ballot;
 use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_sim::mutant;
@@ -23,14 +24,7 @@ pub struct Acceptor {
     last_key: u64,
 }
 
-/// What it said about one decision.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-struct Decision {
-    /// It takes part in no lower ballot.
-    promised: Ballot,
-    /// What it has accepted last, which is what it has accepted in the highest ballot.
-    accepted: Option<(Ballot, u64)>,
-}
+type Decision = AcceptorState<u64>;
 
 impl Acceptor {
     pub(super) fn boot(records: &[&Record], fx: &mut Fx<'_>) -> Acceptor {
@@ -55,8 +49,7 @@ impl Acceptor {
 
     fn decision(&mut self, key: u64) -> &mut Decision {
         self.last_key = key;
-        let nothing = Decision { promised: Ballot::ZERO, accepted: None };
-        self.decisions.entry(key).or_insert(nothing)
+        self.decisions.entry(key).or_default()
     }
 
     pub(super) fn on_message(&mut self, from: NodeId, body: Message, fx: &mut Fx<'_>) {
@@ -77,11 +70,10 @@ impl Acceptor {
     fn on_prepare(&mut self, from: NodeId, key: u64, ballot: Ballot, fx: &mut Fx<'_>) {
         let decision = self.decision(key);
         let promised = decision.promised;
-        if ballot < promised || ballot == promised && fx.config().refuse_repeated {
+        if !decision.prepare(ballot, fx.config().refuse_repeated) {
             fx.send(from, Message::Reject { key, ballot, promised });
             return;
         }
-        decision.promised = ballot;
         let accepted = decision.accepted;
         if ballot > promised {
             let record = Record::Promised { key, ballot };
@@ -92,19 +84,18 @@ impl Acceptor {
     }
 
     /// Phase 2b: "it accepts the proposal unless it has already responded to a prepare request having a
-    /// number greater than n". To accept is to promise as well: an older proposal that came later would
-    /// take the place of this one.
+    /// number greater than n".
     fn on_accept(&mut self, from: NodeId, key: u64, ballot: Ballot, value: u64, fx: &mut Fx<'_>) {
         let decision = self.decision(key);
-        let promised = decision.promised;
-        if mutant!(fx, Bug::AcceptorBreaksPromise, ballot < promised, false) {
+        let Decision { promised, accepted, .. } = *decision;
+        mutant!(fx, Bug::AcceptorBreaksPromise, (), decision.promised = ballot);
+        if !decision.accept(ballot, value) {
             fx.count("old_proposal_refused", 1);
             fx.send(from, Message::Reject { key, ballot, promised });
             return;
         }
-        mutant!(fx, Bug::AcceptorDoesNotRaise, decision.promised = ballot, ());
-        if decision.accepted != Some((ballot, value)) {
-            decision.accepted = Some((ballot, value));
+        mutant!(fx, Bug::AcceptorDoesNotRaise, (), decision.promised = promised);
+        if accepted != Some((ballot, value)) {
             fx.append(Record::Accepted { key, ballot, value });
             fx.note_synced(Event::Accepted { slot: key, ballot, value });
         }
