@@ -36,7 +36,10 @@ pub fn starter(entry: &Entry) -> String {
         true => "refuse = true             # hosts refuse messages to crashed processes\n",
         false => "loss = 0.001              # probability that a message is lost\n",
     });
-    let is_called = !entry.operations.is_empty() && (entry.roles)().iter().any(|r| r.takes_calls);
+    // Starter settings with their own workload also state what to expect of it.
+    let is_called = !entry.operations.is_empty()
+        && (entry.roles)().iter().any(|r| r.takes_calls)
+        && !text.contains("\n[workload]\n");
     if is_called {
         workload(&mut text, entry);
     }
