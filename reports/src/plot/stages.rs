@@ -8,11 +8,12 @@ use crate::chart::axis::real;
 use crate::chart::legend::Legend;
 use crate::chart::table::Table;
 use crate::chart::timeline::Timeline;
-use crate::chart::{Color, Figure, Pen, Quantity, SMALL, WIDTH, bar, lanes, text};
+use crate::chart::{Chart, Color, Figure, Pen, Quantity, SMALL, WIDTH, bar, lanes, text};
 use crate::format::{self, text_width};
 
 const MAX_ROWS: usize = 20;
 const ROW: f64 = 16.0;
+const OVERVIEW_HEIGHT: f64 = 300.0;
 
 /// The stages of one activity; never empty.
 type Activity<'a> = Vec<&'a StageChange>;
@@ -37,31 +38,79 @@ pub(super) fn draw(record: &Record) -> Vec<Figure> {
     // `checkpoint 1` and `checkpoint 2` become the rows 1 and 2 of "Checkpoint timeline".
     let prefix = first.of.rfind(' ').map(|space| &first.of[..=space]);
     let prefix = prefix.filter(|prefix| rows.iter().all(|row| row[0].of.starts_with(prefix)));
+    let title = format!("{}timeline", format::capitalize(prefix.unwrap_or("activity ")));
+    let (timeline, mut stages, mut figures) = (Timeline::of(record), Vec::new(), Vec::new());
     let mut caption = "Each bar is labelled with its outcome and duration.".to_owned();
     if rows.len() > MAX_ROWS {
+        if is_parallel(&rows) {
+            let caption = format!("{} bars, in order of their start.", rows.len());
+            let chart = overview(&timeline, &rows, &mut stages);
+            figures.push(chart.titled(&format!("{title} overview"), &caption));
+        }
         caption += &format!(" The {MAX_ROWS} longest of {} are shown.", rows.len());
         rows.compact_sort_by_key(|row| u64::MAX - duration(row));
         rows.truncate(MAX_ROWS);
         rows.compact_sort_by_key(|row| row[0].at_ns);
     }
-    let (mut stages, mut legend) = (Vec::new(), Legend::default());
+    let legend = legend(&rows, &mut stages);
+    let skip = prefix.map_or(0, str::len);
+    let lanes: Vec<_> =
+        rows.iter().map(|row| (&row[0].of[skip..], lane(&timeline, row, &stages))).collect();
+    figures.push(lanes::stack(&timeline, &lanes, ROW, legend, table).titled(&title, &caption));
+    figures
+}
+
+/// Whether most activities start before the previous one ends, like the tasks of a batch job.
+fn is_parallel(rows: &[Activity<'_>]) -> bool {
+    let overlapping =
+        rows.windows(2).filter(|pair| pair[1][0].at_ns < pair[0][pair[0].len() - 1].at_ns);
+    2 * overlapping.count() > rows.len()
+}
+
+/// Adds the stages of `rows` to `stages`, whose order determines the colours.
+fn legend<'a>(rows: &[Activity<'a>], stages: &mut Vec<&'a str>) -> Legend {
     for pair in rows.iter().flat_map(|row| row.windows(2)) {
-        if !stages.contains(&&pair[0].stage) {
-            legend.add_color(&pair[0].stage, Pen::nth(stages.len()).color);
+        if !stages.contains(&pair[0].stage.as_str()) {
             stages.push(&pair[0].stage);
         }
     }
-    let color =
-        |stage: &str| Pen::nth(stages.iter().position(|known| *known == stage).unwrap_or(0)).color;
-    let timeline = Timeline::of(record);
-    let skip = prefix.map_or(0, str::len);
-    let lanes: Vec<_> =
-        rows.iter().map(|row| (&row[0].of[skip..], lane(&timeline, row, &color))).collect();
-    let title = format!("{}timeline", format::capitalize(prefix.unwrap_or("activity ")));
-    vec![lanes::stack(&timeline, &lanes, ROW, legend, table).titled(&title, &caption)]
+    let mut legend = Legend::default();
+    for stage in stages.iter() {
+        legend.add_color(stage, color(stages, stage));
+    }
+    legend
 }
 
-fn lane(timeline: &Timeline<'_>, row: &Activity<'_>, color: &dyn Fn(&str) -> Color) -> Markup {
+fn color(stages: &[&str], stage: &str) -> Color {
+    Pen::nth(stages.iter().position(|known| *known == stage).unwrap_or(0)).color
+}
+
+/// Every activity as a thin bar without a label.
+fn overview<'a>(
+    timeline: &Timeline<'_>,
+    rows: &[Activity<'a>],
+    stages: &mut Vec<&'a str>,
+) -> Chart {
+    let (legend, time) = (legend(rows, stages), Quantity::time());
+    let mut table = Table::new(&["Activity", &time.heading(), "Outcome"]);
+    for last in rows.iter().filter_map(|row| row.last()) {
+        let at = time.cell(real(last.at_ns));
+        table.rows.push(vec![last.of.as_str().into(), at, last.stage.as_str().into()]);
+    }
+    let height = OVERVIEW_HEIGHT / rows.len() as f64;
+    let bars = html! {
+        @for (index, row) in rows.iter().enumerate() {
+            @for pair in row.windows(2) {
+                @let span = [timeline.x(pair[0].at_ns), timeline.x(pair[1].at_ns)];
+                @let y = height * (index as f64 + 0.5);
+                (bar(span, y, height * 0.8, color(stages, &pair[0].stage), &pair[0].of))
+            }
+        }
+    };
+    lanes::stack(timeline, &[("", bars)], OVERVIEW_HEIGHT, legend, table)
+}
+
+fn lane(timeline: &Timeline<'_>, row: &Activity<'_>, stages: &[&str]) -> Markup {
     let last = row[row.len() - 1];
     let outcome = match row.len() {
         1 => last.stage.clone(),
@@ -78,7 +127,7 @@ fn lane(timeline: &Timeline<'_>, row: &Activity<'_>, color: &dyn Fn(&str) -> Col
             @let (from, stage) = (timeline.x(pair[0].at_ns), &pair[0].stage);
             @let to = timeline.x(pair[1].at_ns).max(from + 2.0);
             @let tip = format!("{stage}, from {}", format::instant(pair[0].at_ns));
-            (bar([from, to], ROW / 2.0, ROW - 4.0, color(stage), &tip))
+            (bar([from, to], ROW / 2.0, ROW - 4.0, color(stages, stage), &tip))
         }
         (text((x, ROW - 4.0), SMALL, anchor, &outcome))
     }
