@@ -53,7 +53,7 @@ mod values;
 
 pub use faults_page::faults;
 pub use load::{
-    Loaded, Request, Variants, load, load_all, load_all_text, load_snapshot, load_text,
+    Loaded, Request, Variants, load, load_all, load_all_text, load_edited, load_snapshot, load_text,
 };
 pub use matrix::{Axis, MOST_POINTS, Point, Setting};
 pub use reference::reference;

@@ -178,6 +178,18 @@ pub fn load_snapshot(
     }
 }
 
+/// Like [`load_all_text`], but `text` replaces the bundled scenario `request.source`, so it can refer
+/// to the bundled files of the same topic. Not a stable API.
+#[doc(hidden)]
+pub fn load_edited(
+    text: &[u8],
+    request: &Request<'_>,
+    catalog: &[Entry],
+) -> Result<Variants, Report> {
+    let origin = Origin::Bundled(request.source.to_owned());
+    Draft::read(Found { origin, ..in_memory(text, request) }, request)?.all(catalog)
+}
+
 fn open(request: &Request<'_>, catalog: &[Entry]) -> Result<Draft, Report> {
     let by_alias =
         |error| aliases::scenario(request.source, catalog).map(files::built_in).ok_or(error);
