@@ -42,6 +42,8 @@ const TOPICS: &[&str] = &[
     "transfer",
     "work-queue",
 ];
+/// The folder of the scenarios that need an external program.
+const PROGRAMS: &str = "maelstrom";
 /// The folder of the checks, which has topics of its own.
 const CHECKS: &str = "validation";
 
@@ -49,11 +51,13 @@ fn main() -> io::Result<()> {
     let root = PathBuf::from(env::var_os("CARGO_MANIFEST_DIR").expect("cargo sets it"));
     let out = PathBuf::from(env::var_os("OUT_DIR").expect("cargo sets it"));
     let (mut all, mut bases, mut data) = (String::new(), String::new(), String::new());
-    for topic in TOPICS {
+    let mut programs = String::new();
+    for topic in TOPICS.iter().chain([&PROGRAMS]) {
         for (stem, bundled) in files(&root, topic)? {
             let list = match stem.as_str() {
                 stem if stem.ends_with(".csv") => &mut data,
                 stem if stem.starts_with('_') => &mut bases,
+                _ if *topic == PROGRAMS => &mut programs,
                 _ => &mut all,
             };
             list.push_str(&bundled);
@@ -73,6 +77,8 @@ fn main() -> io::Result<()> {
     let code = format!(
         "/// The scenarios that are built in, in the order of their names.\n\
          pub const ALL: &[Bundled] = &[\n{all}];\n\
+         /// The scenarios that need an external program, which [`ALL`] omits.\n\
+         pub const PROGRAMS: &[Bundled] = &[\n{programs}];\n\
          /// The files that they build on.\n\
          pub(crate) const BASES: &[Bundled] = &[\n{bases}];\n\
          /// What `rehearsal validate` expects, in the order of the names.\n\

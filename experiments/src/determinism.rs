@@ -9,7 +9,7 @@ use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::check::Explanation;
 use rehearsal_sim::divergence::{Divergence, Side};
 use rehearsal_sim::plan::{Plan, Watch};
-use rehearsal_sim::record::{Judgement, Record, RowKind, TraceRow, Violation, ViolationKind};
+use rehearsal_sim::record::{Head, Judgement, Record, RowKind, TraceRow, Violation, ViolationKind};
 
 use crate::error::Failure;
 use crate::progress::{Start, Task};
@@ -28,6 +28,12 @@ const ROWS: usize = 5;
 const LONG: usize = 160;
 /// What is shown of a long row before the first letter that differs.
 const LEAD: usize = 60;
+
+/// Whether a second run must give the same record. A protocol that runs external programs sets the
+/// metric `host_dependent` if it used the real clock or had to kill a process.
+pub fn is_repeatable(head: &Head) -> bool {
+    head.metrics.get("host_dependent").is_none_or(|count| *count == 0)
+}
 
 /// Runs code on a new thread, which exposes any dependence on thread ids, thread-locals or addresses.
 pub(crate) fn on_new_thread<R: Send>(code: impl FnOnce() -> R + Send) -> R {
@@ -56,6 +62,9 @@ pub(crate) fn run_twice<E: Send>(
     let pair = |trace_rows| {
         let watch = Watch { trace_rows, ..*watch };
         let first = run(&watch)?;
+        if !is_repeatable(&first.head) {
+            return Ok((first, None));
+        }
         let divergence = Divergence::between(&first, &on_new_thread(|| run(&watch))?);
         Ok::<_, E>((first, divergence))
     };

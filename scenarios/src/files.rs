@@ -42,7 +42,7 @@ pub(crate) fn open(source: &str) -> Result<Found, Finding> {
             return Ok(built_in(bundled));
         }
         if !Path::new(source).exists() {
-            let names = library::ALL.iter().map(|bundled| bundled.name);
+            let names = library::ALL.iter().chain(library::PROGRAMS).map(|bundled| bundled.name);
             return Err(diagnose::unknown_scenario(source, suggest::nearest(source, names)));
         }
     }

@@ -24,7 +24,7 @@ include!(concat!(env!("OUT_DIR"), "/library.rs"));
 
 /// The scenario or base of this name.
 pub(crate) fn find(name: &str) -> Option<&'static Bundled> {
-    ALL.iter().chain(BASES).chain(CHECKED).find(|bundled| bundled.name == name)
+    ALL.iter().chain(PROGRAMS).chain(BASES).chain(CHECKED).find(|bundled| bundled.name == name)
 }
 
 /// The data of this name: `workload/recorded.csv`.

@@ -6,12 +6,12 @@ use rehearsal_sim::record::{Judgement, ViolationKind};
 
 use super::{Outcome, Summary, Sweep};
 use crate::error::Failure;
-use crate::exec;
 use crate::shrinker::Shrinker;
+use crate::{determinism, exec};
 
 /// How many failures are made smaller.
 const FIRST: usize = 3;
-/// What each of them may cost: a second or so.
+/// The default budget for each failure: about a second.
 const BUDGET: Budget = Budget { runs: 1_000, events: 2_000_000 };
 
 impl Sweep<'_> {
@@ -21,12 +21,14 @@ impl Sweep<'_> {
         &self,
         summary: &mut Summary,
         catalog: &[Entry],
+        budget: Option<Budget>,
         save: &dyn Fn(u64, &str) -> Option<String>,
     ) -> Result<(), Failure> {
+        let budget = budget.unwrap_or(BUDGET);
         let failed = summary.failures.iter_mut().filter(|outcome| is_shrinkable(outcome));
         for outcome in failed.take(FIRST) {
             let seed = outcome.head.seed;
-            let shrinker = Shrinker::new(self.loaded, self.config.options, BUDGET, None);
+            let shrinker = Shrinker::new(self.loaded, self.config.options, budget, None);
             outcome.minimal =
                 shrinker.shrink(seed, catalog)?.ok().and_then(|shrunk| save(seed, &shrunk.text));
         }
@@ -40,5 +42,6 @@ impl Sweep<'_> {
 fn is_shrinkable(outcome: &Outcome) -> bool {
     let is_random = |kind| kind == ViolationKind::Nondeterminism;
     outcome.head.verdict == Judgement::Fail
+        && determinism::is_repeatable(&outcome.head)
         && !outcome.head.violations.iter().any(|one| is_random(one.kind))
 }

@@ -241,7 +241,7 @@ fn execute<'a>(
         summary.legally_stuck = 0;
     }
     if !args.output.no_shrink {
-        sweep.shrink_failures(&mut summary, catalog, &|seed, text| {
+        sweep.shrink_failures(&mut summary, catalog, None, &|seed, text| {
             let file = sweep.folder.join(format!("minimal-{seed}.toml"));
             let written = shrink::put(&file, text).inspect_err(|failure| {
                 super::print_failure(failure);
