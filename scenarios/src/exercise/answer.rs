@@ -122,7 +122,7 @@ impl Task {
             let key = format!("{prefix}{key}");
             match settings.get(&key) {
                 Some(allowed) if allowed.contains(value) => {
-                    set.push(format!("{key}={}", toml_text::value(value)))
+                    set.push(format!("{key}={}", toml_text::value(value)));
                 }
                 Some(allowed) => return Err(format!("`{key}` must be {allowed}")),
                 None if value.is_object() => self.overrides(&format!("{key}."), value, set)?,
