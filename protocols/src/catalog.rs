@@ -5,6 +5,7 @@ use rehearsal_protocols_basics::entries as basics;
 use rehearsal_protocols_consensus::entries as consensus;
 use rehearsal_protocols_coordination::entries as coordination;
 use rehearsal_protocols_messaging::entries as messaging;
+use rehearsal_protocols_pipeline::entries as pipeline;
 use rehearsal_protocols_storage::entries as storage;
 use rehearsal_protocols_streaming::entries as streaming;
 use rehearsal_sim::catalog::Entry;
@@ -36,7 +37,7 @@ static ENTRIES: [Entry; 27] = [
     balancing::SERVICES,
     streaming::DATAFLOW,
     streaming::CHANDY_LAMPORT,
-    streaming::PIPELINE,
+    pipeline::PIPELINE,
     basics::RPC,
     basics::CLOCKS,
     basics::HEARTBEAT,

@@ -6,5 +6,3 @@ use rehearsal_sim::catalog::Entry;
 pub static DATAFLOW: Entry = Entry::of::<crate::dataflow::Dataflow>();
 /// The `chandy-lamport` protocol.
 pub static CHANDY_LAMPORT: Entry = Entry::of::<crate::chandy_lamport::ChandyLamport>();
-/// The `pipeline` protocol.
-pub static PIPELINE: Entry = Entry::of::<crate::pipeline::Pipeline>();

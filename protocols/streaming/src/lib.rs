@@ -2,8 +2,6 @@
 
 pub mod chandy_lamport;
 pub mod dataflow;
-#[cfg(not(test))]
-mod pipeline;
 pub mod sketches;
 pub mod windowing;
 

@@ -102,7 +102,8 @@ fn last_of(window: Window) -> EventTime {
 
 impl State {
     /// Of an operator that has seen nothing.
-    pub(crate) fn new(action: &Action) -> State {
+    #[doc(hidden)]
+    pub fn new(action: &Action) -> State {
         match action {
             Action::Source(_) => State::Read(Vec::new()),
             Action::Sum => State::Sums(BTreeMap::new(), BTreeSet::new()),
@@ -119,7 +120,8 @@ impl State {
     }
 
     /// Takes records that come from one of the operator's origins. In batches sums wait for the end.
-    pub(crate) fn take(
+    #[doc(hidden)]
+    pub fn take(
         &mut self,
         action: &Action,
         (port, records): (usize, &[Record]),
@@ -186,7 +188,8 @@ impl State {
     }
 
     /// Hears how far the stream is complete.
-    pub(crate) fn pass(&mut self, action: &Action, watermark: EventTime, out: &mut Out) {
+    #[doc(hidden)]
+    pub fn pass(&mut self, action: &Action, watermark: EventTime, out: &mut Out) {
         match (action, self) {
             (Action::Window(rules), State::Windows(paced, _)) => {
                 let mut fired = Vec::new();
@@ -210,7 +213,8 @@ impl State {
     }
 
     /// A batch is over, in which `latest` was the latest event time anywhere.
-    pub(crate) fn end_batch(&mut self, action: &Action, latest: EventTime, out: &mut Out) {
+    #[doc(hidden)]
+    pub fn end_batch(&mut self, action: &Action, latest: EventTime, out: &mut Out) {
         match (action, self) {
             (_, State::Sums(sums, changed)) => {
                 let sum = |key| Record { key, value: sums[&key], time: EventTime::MIN };
@@ -266,7 +270,8 @@ impl State {
     }
 
     /// Makes it believe something else.
-    pub(crate) fn believe(&mut self, watermark: EventTime) {
+    #[doc(hidden)]
+    pub fn believe(&mut self, watermark: EventTime) {
         match self {
             State::Windows(paced, _) => paced.windows.believe(watermark),
             State::Join(windows) => windows.believe(watermark),
@@ -286,7 +291,8 @@ impl State {
     }
 
     /// How much there is of it, for the time that saving takes.
-    pub(crate) fn entries(&self) -> usize {
+    #[doc(hidden)]
+    pub fn entries(&self) -> usize {
         match self {
             State::Nothing => 0,
             State::Read(parts) => parts.len(),

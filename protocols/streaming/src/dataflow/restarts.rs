@@ -18,17 +18,20 @@ pub struct Restarts {
 }
 
 impl Restarts {
-    pub(crate) fn new(now: LocalTime) -> Restarts {
+    #[doc(hidden)]
+    pub fn new(now: LocalTime) -> Restarts {
         Restarts { count: 0, waited: Span::ZERO, since: now, failures: Vec::new() }
     }
 
     /// The job runs.
-    pub(crate) fn runs(&mut self, now: LocalTime) {
+    #[doc(hidden)]
+    pub fn runs(&mut self, now: LocalTime) {
         self.since = now;
     }
 
     /// The job has failed: how long to wait before it starts again; `None` gives it up.
-    pub(crate) fn fail(&mut self, strategy: &Restart, now: LocalTime) -> Option<SpanRange> {
+    #[doc(hidden)]
+    pub fn fail(&mut self, strategy: &Restart, now: LocalTime) -> Option<SpanRange> {
         self.count += 1;
         match *strategy {
             Restart::Never {} => None,

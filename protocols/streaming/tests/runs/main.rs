@@ -2,4 +2,3 @@
 
 mod chandy_lamport;
 mod dataflow;
-mod pipeline;

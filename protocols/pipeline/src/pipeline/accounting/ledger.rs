@@ -5,13 +5,13 @@
 
 use std::collections::BTreeMap;
 
+use rehearsal_protocols_streaming::windowing::EventTime;
 use rehearsal_sim::invariant::{Ghost, Note};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::time::SimTime;
 
 use super::{Event, Guarantees};
 use crate::pipeline::job::{Item, MAX_SPLIT, Row, lineage};
-use crate::windowing::EventTime;
 
 /// A partition and an offset.
 type Position = (u16, u64);

@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rehearsal_protocols_messaging::kafka::{Offsets, TopicPartition};
+use rehearsal_protocols_streaming::windowing::EventTime;
 
 pub(crate) use channel::{ChannelId, Element};
 pub(crate) use job_manager::JobManager;
@@ -20,7 +21,6 @@ pub(crate) use task_manager::TaskManager;
 
 use super::job::Aggregator;
 use super::membership::Process;
-use crate::windowing::EventTime;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct SourceState {

@@ -6,14 +6,14 @@ use rehearsal_protocols_messaging::kafka::{
     self, Acks, ConsumerConfig, IsolationLevel, Millis, OffsetReset, ProducerConfig, Strategy,
     TopicConfig, TopicId, TopicPartition,
 };
+use rehearsal_protocols_streaming::dataflow::graph::Action;
+use rehearsal_protocols_streaming::windowing::{Profile, Rules, Windows};
 use rehearsal_sim::law::{KeySampler, Sampler};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::accounting::Guarantees;
 use super::settings::{Delivery, Engine, Settings};
-use crate::dataflow::graph::Action;
-use crate::windowing::{Profile, Rules, Windows};
 
 pub(super) const JOB_GROUP: u64 = 1;
 pub(super) const OUTPUT_GROUP: u64 = 2;

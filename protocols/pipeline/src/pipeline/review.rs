@@ -2,13 +2,13 @@
 
 use rehearsal_protocols_common::limits;
 use rehearsal_protocols_messaging::kafka::Millis;
+use rehearsal_protocols_streaming::windowing::Windows;
 use rehearsal_sim::protocol::{self, Remark};
 use rehearsal_sim::random::Stream;
 use rehearsal_sim::time::Span;
 
 use super::Config;
 use super::settings::{Delivery, Engine, Processing, Settings};
-use crate::windowing::Windows;
 
 /// The most records per second after the split. The accounting keeps an entry for each.
 const MAX_RATE: u64 = 100_000;

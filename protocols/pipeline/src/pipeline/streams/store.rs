@@ -5,15 +5,15 @@ use std::sync::Arc;
 
 use rehearsal_protocols_common::digest::mix;
 use rehearsal_protocols_messaging::kafka::{self, Offsets, TopicPartition};
+use rehearsal_protocols_streaming::dataflow::operator::Out;
+use rehearsal_protocols_streaming::dataflow::record::Record;
+use rehearsal_protocols_streaming::windowing::EventTime;
 use rehearsal_sim::mutant;
 use rehearsal_sim::time::LocalTime;
 
-use crate::dataflow::operator::Out;
-use crate::dataflow::record::Record;
 use crate::pipeline::clients::{Clients, Reader, Writer};
 use crate::pipeline::job::{Aggregator, Item, Row};
 use crate::pipeline::{Bug, Event, Fx, gauge_ms};
-use crate::windowing::EventTime;
 
 /// The assumed size of a cache entry.
 const ENTRY_BYTES: u64 = 100;

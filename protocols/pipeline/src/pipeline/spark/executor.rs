@@ -4,16 +4,16 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rehearsal_protocols_messaging::kafka::{ClientInput, Offsets};
+use rehearsal_protocols_streaming::dataflow::operator::State;
+use rehearsal_protocols_streaming::windowing::EventTime;
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::view::View;
 
 use super::Task;
 use super::receiver::Receiver;
-use crate::dataflow::operator::State;
 use crate::pipeline::clients::{Clients, Reader, Status, Writer, ingest};
 use crate::pipeline::job::{Aggregator, Item, Items, Processor, shuffle};
 use crate::pipeline::{Application, Fx, Message, Role, Timer};
-use crate::windowing::EventTime;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 enum Phase {

@@ -1,13 +1,13 @@
 //! A producer application. It skips the records that are due while it is down.
 
 use rehearsal_protocols_messaging::kafka::{self, ClientInput, Producer, ProducerEvent};
+use rehearsal_protocols_streaming::dataflow::record::Record;
+use rehearsal_protocols_streaming::windowing::EventTime;
 use rehearsal_sim::time::{LocalTime, Span};
 
 use super::clients::with_kafka;
 use super::job::{Item, Items};
 use super::{Application, Event, Fx, Timer, position_in_role};
-use crate::dataflow::record::Record;
-use crate::windowing::EventTime;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Source {

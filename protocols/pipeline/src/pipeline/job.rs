@@ -9,14 +9,14 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use rehearsal_protocols_messaging::kafka;
+use rehearsal_protocols_streaming::dataflow::graph::{Action, group_of, task_of};
+use rehearsal_protocols_streaming::dataflow::operator::{Out, State};
+use rehearsal_protocols_streaming::dataflow::record::Record;
+use rehearsal_protocols_streaming::windowing::EventTime;
 use rehearsal_sim::time::{LocalTime, Span};
 
 use super::settings::Job;
 use super::{Event, Fx, Timer};
-use crate::dataflow::graph::{Action, group_of, task_of};
-use crate::dataflow::operator::{Out, State};
-use crate::dataflow::record::Record;
-use crate::windowing::EventTime;
 
 /// Flink's default number of key groups.
 pub(super) const KEY_GROUPS: u32 = 128;

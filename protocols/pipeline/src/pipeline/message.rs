@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use rehearsal_protocols_messaging::kafka;
+use rehearsal_protocols_streaming::windowing::EventTime;
 use rehearsal_sim::kinds;
 use rehearsal_sim::protocol::{self, NodeId};
 use rehearsal_sim::simulation::Digest;
@@ -10,7 +11,6 @@ use rehearsal_sim::simulation::Digest;
 use super::flink::{ChannelId, Deployment, Element, Snapshot};
 use super::job::{Aggregator, Items};
 use super::spark::Task;
-use crate::windowing::EventTime;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Message {

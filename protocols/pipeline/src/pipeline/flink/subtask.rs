@@ -5,11 +5,11 @@ use std::sync::Arc;
 use super::channel::{Channel, ChannelId, Element};
 use super::sink::KafkaSink;
 use super::{Deployment, Snapshot, SourceState};
-use crate::dataflow::operator::State;
 use crate::pipeline::clients::{Clients, Reader, ingest, next_offset};
 use crate::pipeline::job::{Aggregator, shuffle};
 use crate::pipeline::{Event, Fx, Message, Role};
-use crate::windowing::{EventTime, Watermarks};
+use rehearsal_protocols_streaming::dataflow::operator::State;
+use rehearsal_protocols_streaming::windowing::{EventTime, Watermarks};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Subtask {

@@ -2,9 +2,9 @@
 //! at the barrier and commits it when the checkpoint completes.
 
 use rehearsal_protocols_messaging::kafka::{self, ProducerId};
+use rehearsal_protocols_streaming::dataflow::graph::spread;
 use rehearsal_sim::mutant;
 
-use crate::dataflow::graph::spread;
 use crate::pipeline::clients::{Clients, Status, Writer};
 use crate::pipeline::settings::Delivery;
 use crate::pipeline::{Bug, Fx};

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use rehearsal_protocols_streaming::windowing::EventTime;
 use rehearsal_sim::protocol::NodeId;
 
 use crate::pipeline::job::Items;
 use crate::pipeline::{Fx, Message};
-use crate::windowing::EventTime;
 
 /// Flink's two exclusive and eight floating buffers.
 const CREDITS: usize = 10;

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use rehearsal_protocols_streaming::entries::PIPELINE;
+use rehearsal_protocols_pipeline::entries::PIPELINE;
 use rehearsal_protocols_testing::plan;
 use rehearsal_sim::plan::{Fault, PlannedFault, Target, Watch};
 use rehearsal_sim::protocol::NodeId;

@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use rehearsal_protocols_streaming::dataflow::restarts::Restarts;
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::time::LocalTime;
 use rehearsal_sim::view::View;
 
 use super::{Deployment, Metadata, Snapshot};
-use crate::dataflow::restarts::Restarts;
 use crate::pipeline::membership::Membership;
 use crate::pipeline::{Application, Event, Fx, Message, Role, Stored, Timer, gauge_ms};
 

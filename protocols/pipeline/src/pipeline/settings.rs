@@ -1,13 +1,13 @@
 //! The `[pipeline]` table.
 
 use rehearsal_protocols_messaging::kafka::{BrokerConfig, ConsumerConfig, Millis, ProducerConfig};
+use rehearsal_protocols_streaming::dataflow::config::Restart;
 use rehearsal_sim::law::{KeyLaw, Law};
 use rehearsal_sim::time::Span;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::job::MAX_SPLIT;
-use crate::dataflow::config::Restart;
 
 /// Declares a table. Each line is `"name" field: Type = default`.
 macro_rules! table {

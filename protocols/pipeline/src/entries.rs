@@ -1,0 +1,6 @@
+//! This family's catalog entry. It is a static so that the engine is compiled here only.
+
+use rehearsal_sim::catalog::Entry;
+
+/// The `pipeline` protocol.
+pub static PIPELINE: Entry = Entry::of::<crate::pipeline::Pipeline>();
