@@ -18,6 +18,7 @@ use crate::{exec, violations};
 
 /// Sweeps and property tests repeat one seed in this many.
 pub const REPEAT: u64 = 20;
+pub(crate) const HOST_DEPENDENT: &str = "host_dependent";
 /// Number of trace rows searched for the first difference between two runs.
 const REPEAT_ROWS: usize = 100_000;
 /// The stack of a second run in bytes: no less than a program's own, where the first may have run.
@@ -32,7 +33,7 @@ const LEAD: usize = 60;
 /// Whether a second run must give the same record. A protocol that runs external programs sets the
 /// metric `host_dependent` if it used the real clock or had to kill a process.
 pub fn is_repeatable(head: &Head) -> bool {
-    head.metrics.get("host_dependent").is_none_or(|count| *count == 0)
+    head.metrics.get(HOST_DEPENDENT).is_none_or(|count| *count == 0)
 }
 
 /// Runs code on a new thread, which exposes any dependence on thread ids, thread-locals or addresses.

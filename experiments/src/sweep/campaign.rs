@@ -76,7 +76,6 @@ impl Sweep<'_> {
         let (watch, run) =
             (self.config.options.watch(), |watch: &Watch| exec::run(entry, &plan, seed, watch));
         let record = if repeated { determinism::run_twice(&watch, run) } else { run(&watch) }?;
-        let repeated = repeated && determinism::is_repeatable(&record.head);
         let active = record.active_throughput(&plan);
         let mut row = Row::of(record.head, &record.latencies, &record.series, repeated);
         row.metrics.extend(active.map(|rate| (Record::ACTIVE_THROUGHPUT.to_owned(), rate)));

@@ -81,7 +81,8 @@ impl Tally {
             Judgement::Inconclusive => self.inconclusive.push(seed),
         }
         self.stuck += u64::from(row.stuck);
-        self.repeated += u64::from(row.repeated);
+        let dependent = row.metrics.get(crate::determinism::HOST_DEPENDENT);
+        self.repeated += u64::from(row.repeated && dependent.is_none_or(|count| *count == 0));
         self.digests.push(u64::from_str_radix(&row.digest, 16).expect("a digest is hexadecimal"));
         self.digest.text(&row.digest);
         self.unexercised.extend(row.head.as_deref().is_some_and(is_unexercised).then_some(seed));
