@@ -61,13 +61,17 @@ pub type Explorer = for<'a> fn(&'a Plan, Bounds, u64) -> Model<'a>;
 const EXPLORER: &str = "explorer";
 
 impl Entry {
-    /// Like [`Entry::of`], and also enables `explore --strategy exhaustive`.
+    /// Like [`Entry::of`], and also enables `explore --strategy exhaustive`. That search needs
+    /// threads, so WebAssembly builds omit its code.
     ///
     /// Values that compare equal must behave alike, and clones must not share mutable state.
     pub const fn explorable<P>() -> Entry
     where
         P: Protocol<Message: Eq + Hash, Record: Eq + Hash, Event: Eq + Hash> + Clone + Eq + Hash,
     {
+        if cfg!(target_family = "wasm") {
+            return Entry::of::<P>();
+        }
         Entry { configure: configure::<P>, ..Entry::of::<P>() }
     }
 
