@@ -229,8 +229,8 @@ impl Task {
         let action = &graph.step(self.id).action;
         let channel = graph.tasks[self.id].inputs[input];
         let port = graph.channels[channel].port;
-        let (line, upto) =
-            ((self.of.savepoints << 32 | channel) as u64, self.inputs[input].heard.records);
+        let line = (self.of.savepoints as u64) << 32 | channel as u64;
+        let upto = self.inputs[input].heard.records;
         let numbers = upto - buffer.records.len() as u64..upto;
         fx.sum_of_numbered(&graph.step(self.id).name, "records", line, numbers);
         let mut out = Out::default();
