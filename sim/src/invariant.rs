@@ -45,6 +45,10 @@ pub trait Monitor<E> {
     /// If this event violates the property.
     fn read(&mut self, note: &Note<'_, E>) -> Result<(), Breach>;
 
+    /// Called when a node's process stops, for measurements such as detection time. Exhaustive search
+    /// does not call it, so violations must not depend on it.
+    fn crashed(&mut self, _node: NodeId, _at: SimTime) {}
+
     /// How often the property has been tested so far. By default, every event that the monitor reads
     /// counts. A monitor that reads some events only for bookkeeping should leave those out, here or
     /// with [`counted`].
@@ -134,6 +138,10 @@ impl<E, F: Fn(&E) -> bool, M: Monitor<E>> Monitor<E> for Counted<F, M> {
     fn read(&mut self, note: &Note<'_, E>) -> Result<(), Breach> {
         self.evidence.count += u64::from((self.is_tested)(note.event));
         self.monitor.read(note)
+    }
+
+    fn crashed(&mut self, node: NodeId, at: SimTime) {
+        self.monitor.crashed(node, at);
     }
 
     fn examined(&self) -> Option<Evidence> {

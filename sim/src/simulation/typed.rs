@@ -103,6 +103,7 @@ impl<'a, P: Protocol> Engine<'a> for Simulation<'a, P> {
 
     fn forget_process(&mut self, id: NodeId) -> u64 {
         let now = self.world.now;
+        self.watchers.iter_mut().for_each(|watcher| watcher.monitor.crashed(id, now));
         let node = &mut self.nodes[id.index()];
         node.state = None;
         node.pause(None, now);
