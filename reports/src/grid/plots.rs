@@ -12,12 +12,17 @@ use crate::format::plural;
 
 /// Number of segments in a theoretical curve.
 const THEORY_STEPS: u32 = 200;
+/// The metrics of a failure detector, which are plotted against each other.
+const DETECTION_TIME: &str = "detection_mean_ns";
+const FALSE_POSITIVES: &str = "false_positives";
 
 /// What a line chart has on its horizontal axis.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Against {
     Setting,
     Throughput,
+    /// Another metric, to show a trade-off.
+    Metric(&'static str),
 }
 
 impl Grid<'_> {
@@ -38,6 +43,12 @@ impl Grid<'_> {
         keys.retain(|key| self.is_nonzero(key));
         keys.compact_sort_by_key(|key| !self.varies(key));
         let mut figures = Vec::new();
+        if let Some(layout) = &layout
+            && self.varies(DETECTION_TIME)
+            && self.varies(FALSE_POSITIVES)
+        {
+            figures = self.line_charts(layout, FALSE_POSITIVES, Against::Metric(DETECTION_TIME));
+        }
         for key in keys {
             let Some(layout) = &layout else {
                 figures.push(self.bar_chart(key));
@@ -93,6 +104,7 @@ impl Grid<'_> {
             let x = match against {
                 Against::Setting => position,
                 Against::Throughput => spreads.get(THROUGHPUT)?.median,
+                Against::Metric(metric) => spreads.get(metric).filter(|x| x.median > 0.0)?.median,
             };
             Some(Point { flagged: overloaded[index], ..spreads.get(key)?.at(Point::new(x, 0.0)) })
         };
@@ -113,6 +125,7 @@ impl Grid<'_> {
         let x = match against {
             Against::Setting => layout.quantity.clone(),
             Against::Throughput => Quantity::new("Achieved throughput", "ops/s"),
+            Against::Metric(metric) => self.quantity(metric),
         };
         let y = self.quantity(key);
         let title = format!("{} by {}", y.name, x.name.to_lowercase());
