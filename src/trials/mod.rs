@@ -4,6 +4,7 @@
 
 mod kafka;
 mod long_job;
+mod ring_load;
 mod sketches;
 mod urn;
 mod windows;
@@ -20,6 +21,7 @@ pub const ALL: &[Trial] = &[
     sketches::HYPERLOGLOG,
     sketches::RESERVOIR,
     long_job::TRIAL,
+    ring_load::TRIAL,
     urn::TRIAL,
     windows::TRIAL,
     kafka::PARTITIONER,
