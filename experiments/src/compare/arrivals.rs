@@ -57,7 +57,7 @@ impl Arrivals {
 
 fn reasons(a: &Loaded, b: &Loaded) -> Vec<&'static str> {
     let mut reasons = Vec::new();
-    if a.entry.operations != b.entry.operations {
+    if a.entry.operations != b.entry.operations && !call_shared_operations(a, b) {
         reasons.push("the protocols have different operations");
     }
     if callable(a) != callable(b) {
@@ -82,6 +82,13 @@ fn reasons(a: &Loaded, b: &Loaded) -> Vec<&'static str> {
         _ => reasons.push("only some variants have a workload"),
     }
     reasons
+}
+
+/// Whether both workloads have the same mix, of operations that both protocols offer.
+fn call_shared_operations(a: &Loaded, b: &Loaded) -> bool {
+    let (Some(one), Some(other)) = (&a.plan.workload, &b.plan.workload) else { return false };
+    one.mix == other.mix
+        && one.mix.iter().all(|(kind, _)| a.entry.operations[*kind] == b.entry.operations[*kind])
 }
 
 /// The names of the nodes that take calls, in turn.
