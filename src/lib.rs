@@ -74,6 +74,7 @@ pub use rehearsal_experiments::{
 
 #[doc(inline)]
 pub use rehearsal_experiments::exhaustive;
+pub use rehearsal_nodes as nodes;
 pub use rehearsal_protocols as protocols;
 pub use rehearsal_reports as reports;
 pub use rehearsal_scenarios as scenarios;

@@ -3,5 +3,6 @@
 mod huge_pages;
 
 fn main() {
-    rehearsal::cli::main_with_hook(rehearsal::protocols::catalog::CATALOG, huge_pages::enable)
+    let catalog = [rehearsal::protocols::catalog::CATALOG, &[rehearsal::nodes::ENTRY]].concat();
+    rehearsal::cli::main_with_hook(&catalog, huge_pages::enable)
 }

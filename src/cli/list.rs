@@ -177,6 +177,7 @@ fn item(name: &str, description: &str, mut fields: Value) -> Value {
 fn runnable(catalog: &[Entry]) -> impl Iterator<Item = &'static Bundled> {
     library::ALL
         .iter()
+        .chain(library::PROGRAMS)
         .filter(|one| rehearsal_scenarios::load_all(&Request::of(one.name), catalog).is_ok())
 }
 

@@ -3,6 +3,7 @@
 //! Results go to stdout, everything else to stderr. The exit codes are part of the contract:
 //! see [`Exit`].
 
+mod bin;
 mod check;
 mod compare;
 mod completions;
@@ -79,18 +80,25 @@ struct Cli {
 #[derive(Subcommand, Debug)]
 enum Command {
     /// Run a scenario, or every point of its matrix, and write a report
+    #[command(arg = bin::arg())]
     Run(run::Args),
     /// Run a scenario with many seeds in parallel and report the failures
+    #[command(arg = bin::arg())]
     Sweep(sweep::Args),
     /// Combine the shards of a sweep into the result of the whole sweep
+    #[command(arg = bin::arg())]
     Merge(sweep::merge::Args),
     /// Search for a schedule of faults and messages that violates a property
+    #[command(arg = bin::arg())]
     Explore(explore::Args),
     /// Reduce a failing run to a minimal scenario and explain the failure
+    #[command(arg = bin::arg())]
     Shrink(shrink::Args),
     /// Compare two scenarios, or two configurations of one, using the same seeds
+    #[command(arg = bin::arg())]
     Compare(compare::Args),
     /// Find the value of a setting at which a criterion starts or stops holding
+    #[command(arg = bin::arg())]
     Search(search::Args),
     /// Measure how often each planted bug is detected, and by which property
     Hunt(hunt::Args),
@@ -103,8 +111,10 @@ enum Command {
     /// Run a step-by-step script and compare its output with the expected output
     Script(script::Args),
     /// Print the event trace of a run, or export it for Perfetto or ShiViz
+    #[command(arg = bin::arg())]
     Trace(trace::Args),
     /// Step forward and backward through a run and inspect the causes of events
+    #[command(arg = bin::arg())]
     Replay(replay::Args),
     /// Regenerate the report of a stored run, or write an index of a results folder
     Report(report::Args),
@@ -167,6 +177,7 @@ fn execute(catalog: &[Entry], args: Vec<OsString>, before_run: BeforeRun) -> Exi
     interrupt::install();
     exec::catch_panic(|| {
         overwrite::check_arguments(&matches)?;
+        let _program = bin::select(&matches)?;
         dispatch(catalog, &cli.command, before_run)
     })
     .unwrap_or_else(|failure| print_failure(&failure))

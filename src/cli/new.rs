@@ -34,6 +34,7 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
         return Ok(Exit::Held);
     }
     let word = options::file(&path.to_string_lossy());
-    say::out(&format!("wrote {}; try: {} run {word}\n", shown(&path), options::program()))?;
+    let bin = if entry.name == rehearsal_nodes::ENTRY.name { " --bin PROGRAM" } else { "" };
+    say::out(&format!("wrote {}; try: {} run {word}{bin}\n", shown(&path), options::program()))?;
     Ok(Exit::Held)
 }

@@ -13,7 +13,7 @@ use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::Watch;
 use rehearsal_sim::record::{Head, ViolationKind};
 
-use super::{Failure, progress, say};
+use super::{Failure, bin, progress, say};
 
 /// Maximum number of seeds in a sweep or hunt that does not stop at the first failure.
 const MAX_SEEDS: u64 = 100_000_000;
@@ -47,7 +47,8 @@ pub(crate) struct Scenario {
 impl Scenario {
     /// Loads the scenario; prints its warnings and notes.
     pub(crate) fn load(&self, catalog: &[Entry]) -> Result<Loaded, Failure> {
-        let loaded = rehearsal_scenarios::load(&self.request(), catalog)?;
+        let mut loaded = rehearsal_scenarios::load(&self.request(), catalog)?;
+        bin::attach(std::slice::from_mut(&mut loaded))?;
         remark(&loaded.remarks);
         Ok(loaded)
     }
@@ -62,7 +63,9 @@ impl Scenario {
 
     /// The same, without a word about warnings and notes.
     pub(crate) fn load_all_quietly(&self, catalog: &[Entry]) -> Result<Variants, Failure> {
-        rehearsal_scenarios::load_all(&self.request(), catalog).map_err(Failure::from)
+        let mut variants = rehearsal_scenarios::load_all(&self.request(), catalog)?;
+        bin::attach(&mut variants.points)?;
+        Ok(variants)
     }
 
     pub(crate) fn request(&self) -> Request<'_> {
@@ -88,6 +91,7 @@ impl Scenario {
     /// The words of a command line about this scenario: program, subcommand, file, and what is changed.
     pub(crate) fn words(&self, subcommand: &str) -> Vec<String> {
         let mut words = vec![program().to_owned(), subcommand.to_owned(), file(&self.source)];
+        words.extend(bin::option());
         words.extend(self.set.iter().map(|set| option("--set", set)));
         words.extend(self.matrix.iter().map(|axis| option("--matrix", axis)));
         words.extend(self.point.map(|point| format!("--point {point}")));

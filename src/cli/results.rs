@@ -296,7 +296,8 @@ fn unwritable_file(path: &Path, error: &io::Error) -> Failure {
 
 /// The command line that runs a scenario file.
 pub(crate) fn run_line(file: &Path) -> String {
-    format!("{} run {}", options::program(), options::file(&file.display().to_string()))
+    let bin = super::bin::option().map_or_else(String::new, |option| format!(" {option}"));
+    format!("{} run {}{bin}", options::program(), options::file(&file.display().to_string()))
 }
 
 /// Distinct for every call of every process on this machine.

@@ -76,6 +76,9 @@ pub(crate) fn main(catalog: &[Entry], args: &Args, before_run: BeforeRun) -> Res
     if args.jobs.is_some() {
         say::warn("--jobs has no effect on a single run");
     }
+    if args.twice {
+        super::bin::require_repeatable("--twice", &loaded, seed)?;
+    }
     let drawn = exec::drawn(&loaded, seed)?;
     let (record, wall_ns) = simulate(args, &loaded, seed)?;
     report(args, &shelf, &record, drawn.as_ref(), wall_ns)?;

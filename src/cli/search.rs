@@ -81,8 +81,9 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     let search =
         Search { catalog, request: args.scenario.request(), vary: &args.vary, until: &args.until };
     // Load both ends of the range, to report invalid input before anything runs.
-    let first = search.load(0)?;
+    let mut first = search.load(0)?;
     search.load(args.vary.values.len() - 1)?;
+    super::bin::attach(std::slice::from_mut(&mut first))?;
     options::remark(&first.remarks);
     let plan = &first.plan;
     let seeds = args.seeds.clone().unwrap_or_else(|| default_seeds(plan.seed, SEEDS));

@@ -16,7 +16,7 @@ use rehearsal_sim::time::Span;
 use serde::Serialize;
 
 use super::results::{self, Shelf};
-use super::{Exit, Failure, interrupt, options, print, say};
+use super::{Exit, Failure, bin, interrupt, options, print, say};
 
 /// Arguments of `shrink`.
 #[derive(clap::Args, Debug)]
@@ -24,10 +24,9 @@ pub(crate) struct Args {
     /// The failing seed [default: the scenario's seed]
     #[arg(long, value_name = "N", value_parser = options::seed, allow_negative_numbers = true)]
     seed: Option<u64>,
-    /// Maximum number of runs; the original scenario always runs
-    #[arg(long, value_name = "N", default_value_t = Budget::default().runs,
-          value_parser = options::number, allow_negative_numbers = true)]
-    runs: u64,
+    /// Maximum number of runs; the original scenario always runs [default: 10000, or 500 with --bin]
+    #[arg(long, value_name = "N", value_parser = options::number, allow_negative_numbers = true)]
+    runs: Option<u64>,
     /// Wall-clock limit. Keeps the smallest scenario found so far, so the result
     /// depends on the machine
     #[arg(long, value_name = "TIME", value_parser = Span::parse)]
@@ -50,7 +49,9 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
         Some(_) => None,
         None => Some(Shelf::below(Path::new("results"), &loaded.name)?),
     };
-    let budget = Budget { runs: args.runs, ..Budget::default() };
+    bin::require_repeatable("shrink", &loaded, seed)?;
+    let runs = if bin::is_set() { bin::SHRINK_RUNS } else { Budget::default().runs };
+    let budget = Budget { runs: args.runs.unwrap_or(runs), ..Budget::default() };
     let time = args.budget.map(|time| Duration::from_nanos(time.0));
     let shrinker =
         Shrinker::new(&loaded, options::runner(None, args.scenario.check_budget), budget, time);

@@ -163,6 +163,9 @@ fn read(
             "pass the scenario instead, or omit --seed, --set, --bug, --matrix and --point",
         ));
     }
+    if super::bin::is_set() {
+        say::warn("--bin has no effect on stored results");
+    }
     if scenario.check_budget != Watch::QUIET.check_budget {
         say::warn("--check-budget has no effect on stored results");
     }

@@ -24,6 +24,8 @@ mod interrupts;
 mod leaks;
 mod matrix_ranges;
 mod mistakes;
+mod node_launchers;
+mod nodes;
 #[cfg(unix)]
 mod outputs;
 #[cfg(unix)]

@@ -59,7 +59,8 @@ fn a_starter_runs_and_passes() {
     let names = protocols.lines().filter(|line| !line.starts_with(' '));
     let names: Vec<&str> = names.map(|line| line.split(' ').next().unwrap()).collect();
     assert!(names.len() >= 2, "{names:?}");
-    for name in names {
+    // The tests of `--bin` cover the starter that needs a program.
+    for name in names.into_iter().filter(|name| *name != "maelstrom") {
         let file = format!("my {name}.toml");
         let said = place.run(&["new", name, "--out", &file]).exits(0);
         assert_eq!(said.out, format!("wrote {file}; try: rehearsal run '{file}'\n"));

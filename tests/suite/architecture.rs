@@ -225,9 +225,14 @@ fn every_invariant_cites_its_source() {
     }
 }
 
+/// The catalog of the binary.
+fn with_nodes() -> Vec<Entry> {
+    [CATALOG, &[rehearsal::nodes::ENTRY]].concat()
+}
+
 #[test]
 fn the_reference_of_scenarios_is_up_to_date() {
-    golden("docs/reference/scenario-reference.md", &rehearsal::scenarios::reference(CATALOG));
+    golden("docs/reference/scenario-reference.md", &rehearsal::scenarios::reference(&with_nodes()));
 }
 
 #[test]
@@ -247,7 +252,7 @@ fn every_kind_of_fault_is_shown_by_a_scenario() {
 
 #[test]
 fn the_schema_of_scenarios_is_up_to_date() {
-    let schema = rehearsal::scenarios::schema(CATALOG);
+    let schema = rehearsal::scenarios::schema(&with_nodes());
     let text = serde_json::to_string_pretty(&schema).expect("a schema is plain data");
     golden("scenario.schema.json", &format!("{text}\n"));
 }

@@ -6,7 +6,7 @@ use crate::support::{program, root};
 /// A folder that looks like the repository to commands that read scenarios and scripts.
 fn playground() -> tempfile::TempDir {
     let folder = tempfile::tempdir().expect("a temporary folder");
-    for name in ["scenarios", "tests"] {
+    for name in ["examples", "scenarios", "tests"] {
         std::os::unix::fs::symlink(root().join(name), folder.path().join(name)).expect("a link");
     }
     folder

@@ -12,7 +12,7 @@ use super::save::save;
 use crate::cli::print::{self, BOLD, PLAIN, counted};
 use crate::cli::results::{self, Shelf};
 use crate::cli::say::{self, clean};
-use crate::cli::{Exit, Failure, options, run};
+use crate::cli::{Exit, Failure, bin, options, run};
 
 /// Parses a run limit.
 pub(crate) fn runs(text: &str) -> Result<u64, String> {
@@ -21,13 +21,23 @@ pub(crate) fn runs(text: &str) -> Result<u64, String> {
 }
 
 pub(super) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
-    let loaded = args.scenario.load(catalog)?;
+    let mut loaded = args.scenario.load(catalog)?;
+    if bin::is_set() && loaded.swarm.is_none() {
+        // Maelstrom programs need not survive crashes or duplicate requests.
+        let servers = loaded.plan.nodes.iter().filter(|node| node.role == 0).count();
+        let mut scenario = args.scenario.clone();
+        scenario.set.push(format!("swarm.sizes=[{servers}]"));
+        scenario.set.push(r#"swarm.families=["partition", "bridge", "ring"]"#.to_owned());
+        loaded = scenario.load_all_quietly(catalog)?.points.remove(0);
+    }
     let shelf = Shelf::below(&args.out, &loaded.name)?;
     let seed = args.seed.unwrap_or(loaded.plan.seed);
     options::warn_unused_seed(&args.scenario.set, seed);
+    bin::require_repeatable("explore", &loaded, seed)?;
+    let runs = if bin::is_set() { bin::EXPLORE_RUNS } else { Guided::DEFAULT_RUNS };
     let result = Guided::default()
         .seed(seed)
-        .runs(args.runs.unwrap_or(Guided::DEFAULT_RUNS))
+        .runs(args.runs.unwrap_or(runs))
         .options(options::runner(args.jobs, args.scenario.check_budget))
         .search(&loaded)?;
     // The violation is printed even if its file cannot be written.

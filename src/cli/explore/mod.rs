@@ -29,7 +29,7 @@ pub(crate) struct Args {
     /// Random seed of the search [default: the scenario's seed]
     #[arg(long, value_name = "N", value_parser = options::seed, allow_negative_numbers = true)]
     seed: Option<u64>,
-    /// Maximum number of runs of a guided search [default: 20000]
+    /// Maximum number of runs of a guided search [default: 20000, or 200 with --bin]
     #[arg(long, value_name = "N", value_parser = runs, allow_negative_numbers = true)]
     runs: Option<u64>,
     #[command(flatten)]
@@ -56,6 +56,10 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
         Strategy::Exhaustive if args.runs.is_some() => Err(Failure::new(
             "--runs does not apply to exhaustive search",
             "limit the search with --max-depth or --max-memory",
+        )),
+        Strategy::Exhaustive if super::bin::is_set() => Err(Failure::new(
+            "exhaustive search cannot copy the state of an external program",
+            "use guided search with --bin",
         )),
         Strategy::Guided => guided::main(catalog, args),
         Strategy::Exhaustive => exhaustive::main(catalog, args),

@@ -42,6 +42,7 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     let request = sweep.scenario.request();
     let mut variants = rehearsal_scenarios::load_snapshot(manifest.sources, &request, catalog)?;
     variants.points.iter_mut().for_each(|point| point.name.clone_from(&manifest.name));
+    crate::cli::bin::attach(&mut variants.points)?;
     let mut merge = Merge::new(&variants.points, sweep.seeds.clone(), sweep.scenario.check_budget);
     for journal in files(JOURNAL) {
         if !merge.add(&journal)? {

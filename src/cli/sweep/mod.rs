@@ -26,7 +26,7 @@ use self::manifest::Manifest;
 use super::export::Export;
 use super::overwrite::{self, Kind};
 use super::results::{self, PAGE, Shelf};
-use super::{Exit, Failure, exec, idle, interrupt, options, print, run, say, shrink, stored};
+use super::{Exit, Failure, bin, exec, idle, interrupt, options, print, run, say, shrink, stored};
 
 /// Arguments of `sweep`.
 #[derive(clap::Args, Debug)]
@@ -241,7 +241,8 @@ fn execute<'a>(
         summary.legally_stuck = 0;
     }
     if !args.output.no_shrink {
-        sweep.shrink_failures(&mut summary, catalog, None, &|seed, text| {
+        let budget = bin::is_set().then_some(bin::SWEEP_SHRINK_BUDGET);
+        sweep.shrink_failures(&mut summary, catalog, budget, &|seed, text| {
             let file = sweep.folder.join(format!("minimal-{seed}.toml"));
             let written = shrink::put(&file, text).inspect_err(|failure| {
                 super::print_failure(failure);

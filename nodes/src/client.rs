@@ -1,0 +1,150 @@
+//! A client: sends each request once, as Maelstrom's clients do, and reports what it observes.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::rc::Rc;
+
+use rehearsal_sim::check::model::RegisterReply;
+use rehearsal_sim::history::CallId;
+use rehearsal_sim::protocol::{Input, NodeId};
+use rehearsal_sim::service::Outcome;
+use rehearsal_sim::time::Span;
+
+use crate::config::Workload;
+use crate::failure::{Failure, excerpt};
+use crate::message::{Envelope, Kind, Message};
+use crate::protocol::{Event, Fx, Node, Timer, fail};
+use crate::session::Session;
+use crate::workload::{Consumer, Reply, Request};
+
+/// The period at the end of a run in which the first client reads from every server.
+pub(crate) const FINAL_READS: Span = Span::secs(3);
+const FINAL_READ_RETRY: Span = Span::millis(100);
+
+struct Pending {
+    /// `None` for a final read.
+    call: Option<CallId>,
+    server: NodeId,
+    request: Request,
+}
+
+pub(crate) struct Client {
+    session: Rc<Session>,
+    index: u32,
+    next_server: u32,
+    last_id: u64,
+    pending: BTreeMap<u64, Pending>,
+    queue: VecDeque<(CallId, Request)>,
+    consumer: Consumer,
+    /// The servers that have not answered the final read.
+    unread: Vec<NodeId>,
+}
+
+impl Client {
+    pub(crate) fn boot(fx: &mut Fx<'_>) -> Client {
+        let session = Session::current();
+        let index = fx.me().0 - session.servers;
+        if index == 0 && session.workload.has_final_reads() {
+            fx.arm(
+                Timer::FinalReads,
+                Span((session.duration - FINAL_READS).0.saturating_sub(fx.now().0)),
+            );
+        }
+        Client {
+            index,
+            next_server: index % session.servers,
+            last_id: fx.incarnation() << 24,
+            pending: BTreeMap::new(),
+            queue: VecDeque::new(),
+            consumer: Consumer::default(),
+            unread: (0..session.servers).map(NodeId).collect(),
+            session,
+        }
+    }
+
+    pub(crate) fn step(&mut self, input: Input<Node>, fx: &mut Fx<'_>) {
+        match input {
+            Input::Call { id, operation } => self.queue.push_back((id, operation)),
+            Input::Message { from, body: Message(_, reply) } => {
+                if let Err(expected) = self.receive(&reply, fx) {
+                    let text = format!("sent a reply without {expected}: {}", excerpt(&reply.body));
+                    fail(&self.session, from, Failure::Invalid(text), fx);
+                }
+            }
+            Input::Timer(Timer::Timeout(id)) => self.complete(id, Outcome::Unknown, fx),
+            Input::Timer(Timer::FinalReads) if !self.unread.is_empty() => {
+                for server in self.unread.clone() {
+                    self.send(Pending { call: None, server, request: Request::Read }, fx);
+                }
+                fx.arm(Timer::FinalReads, FINAL_READ_RETRY);
+            }
+            _ => {}
+        }
+        // A Kafka request depends on the replies before it.
+        if (self.session.workload != Workload::Kafka || self.pending.is_empty())
+            && let Some((call, request)) = self.queue.pop_front()
+        {
+            self.invoke(call, request, fx);
+        }
+    }
+
+    fn invoke(&mut self, call: CallId, mut request: Request, fx: &mut Fx<'_>) {
+        let Session { servers, clients, workload, .. } = *self.session;
+        let server = NodeId(self.next_server);
+        // With fewer clients than servers, each takes several in turn, unless sessions matter.
+        if workload != Workload::Kafka && !workload.has_transactions() {
+            let next = self.next_server + clients;
+            self.next_server = if next < servers { next } else { self.index % servers };
+        }
+        self.consumer.prepare(&mut request);
+        fx.note(Event::Invoked(call, request.clone()));
+        self.send(Pending { call: Some(call), server, request }, fx);
+    }
+
+    fn send(&mut self, pending: Pending, fx: &mut Fx<'_>) {
+        self.last_id += 1;
+        let mut body = pending.request.encode();
+        body["msg_id"] = self.last_id.into();
+        let (src, dest) = (format!("c{}", self.index + 1), self.session.server_id(pending.server));
+        fx.send(pending.server, Message(Kind::Request, Envelope::new(&src, &dest, &body)));
+        fx.arm(Timer::Timeout(self.last_id), self.session.config.timeout);
+        self.pending.insert(self.last_id, pending);
+    }
+
+    /// The error names what the reply lacks. Messages that answer no pending request are ignored.
+    fn receive(&mut self, reply: &Envelope, fx: &mut Fx<'_>) -> Result<(), String> {
+        let body = reply.json();
+        let Some(id) = body["in_reply_to"].as_u64() else {
+            let is_reply =
+                self.pending.values().any(|sent| body["type"] == sent.request.reply_type());
+            return if is_reply { Err("an integer `in_reply_to`".to_owned()) } else { Ok(()) };
+        };
+        if let Some(pending) = self.pending.get(&id) {
+            let outcome = pending.request.decode(&body, self.session.workload)?;
+            fx.disarm(Timer::Timeout(id));
+            self.complete(id, outcome, fx);
+        }
+        Ok(())
+    }
+
+    fn complete(&mut self, id: u64, outcome: Outcome<Reply>, fx: &mut Fx<'_>) {
+        let Some(Pending { call, server, request }) = self.pending.remove(&id) else { return };
+        let Some(call) = call else {
+            if let Outcome::Ok(reply) = outcome {
+                self.unread.retain(|other| *other != server);
+                fx.note(Event::FinalRead(server, reply));
+            }
+            return;
+        };
+        let result = match &outcome {
+            Outcome::Ok(Reply::Register(reply)) => Outcome::Ok(*reply),
+            Outcome::Ok(reply) => {
+                self.consumer.update(&request, reply);
+                Outcome::Ok(RegisterReply::Done)
+            }
+            Outcome::Failed => Outcome::Failed,
+            Outcome::Unknown => Outcome::Unknown,
+        };
+        fx.note(Event::Completed(call, outcome));
+        fx.reply(call, result);
+    }
+}

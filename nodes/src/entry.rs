@@ -1,0 +1,135 @@
+//! The catalog entry: wraps each run of the engine in a session.
+
+use std::rc::Rc;
+
+use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::check::Explanation;
+use rehearsal_sim::divergence::Divergence;
+use rehearsal_sim::observe::{ObservedRun, Step, Window};
+use rehearsal_sim::plan::{Expect, Plan, Watch};
+use rehearsal_sim::record::{Record, Violation};
+use rehearsal_sim::script::Stage;
+use rehearsal_sim::time::SimTime;
+
+use crate::client::FINAL_READS;
+use crate::config::{Config, Workload};
+use crate::failure::Failure;
+use crate::protocol::Node;
+use crate::session::Session;
+use crate::workload::VALID_HISTORY;
+
+/// The protocol `maelstrom`. Its servers run the [current](crate::Program::current) program.
+pub static ENTRY: Entry = Entry { run, twins, stage, ..ENGINE };
+
+const ENGINE: Entry = Entry { twins, ..Entry::of::<Node>() };
+
+/// Adds the recovery period and the final reads to a plan, and creates its session.
+fn prepare(plan: &Plan, is_real_time: bool) -> (Plan, Rc<Session>) {
+    let config: &Config = plan.config.0.downcast_ref().expect("the plan's protocol is maelstrom");
+    let mut plan = plan.clone();
+    if config.workload.is_some_and(Workload::has_final_reads) {
+        let end = SimTime(plan.duration.0);
+        let by_end = |at: Option<SimTime>| Some(at.unwrap_or(end).min(end));
+        plan.heal = by_end(plan.heal);
+        plan.workload.iter_mut().for_each(|workload| workload.stop = by_end(workload.stop));
+        for expectation in &mut plan.expectations {
+            if matches!(expectation.expect, Expect::ThroughputAtLeast { .. }) {
+                expectation.during.get_or_insert((SimTime::ZERO, end));
+            }
+        }
+        plan.duration = plan.duration + config.recovery + FINAL_READS;
+    }
+    let session = Session::new(&plan, config, is_real_time);
+    (plan, session)
+}
+
+fn attempt(plan: &Plan, seed: u64, watch: &Watch, is_real_time: bool) -> (Record, Rc<Session>) {
+    let (plan, session) = prepare(plan, is_real_time);
+    (session.enter(|| (ENGINE.run)(&plan, seed, watch)), session)
+}
+
+fn real_time_reason(session: &Session) -> Option<String> {
+    match session.failure.get()? {
+        (Failure::NeedsRealTime(reason), _) => Some(format!("the program {reason}")),
+        _ => None,
+    }
+}
+
+pub(crate) fn needs_real_time(plan: &Plan, seed: u64) -> Option<String> {
+    real_time_reason(&attempt(plan, seed, &Watch::QUIET, false).1)
+}
+
+fn run(plan: &Plan, seed: u64, watch: &Watch) -> Record {
+    let (mut record, mut session) = attempt(plan, seed, watch, false);
+    if session.program.as_ref().is_some_and(|program| program.allows_real_time)
+        && real_time_reason(&session).is_some()
+    {
+        (record, session) = attempt(plan, seed, watch, true);
+    }
+    record.head.violations.iter_mut().for_each(|violation| explain(violation, &session));
+    if record.standings.iter().all(|change| change.rank.is_empty()) {
+        // Reporting roles is optional.
+        record.head.metrics.insert("leaderless_ns".into(), 0);
+    }
+    if record.head.virtual_ns > plan.duration.0 {
+        record.head.throughput_per_s *= record.head.virtual_ns as f64 / plan.duration.0 as f64;
+    }
+    if let Some(history) = record.told.as_mut().filter(|_| session.workload == Workload::LinKv) {
+        history.model = Some("kv");
+    }
+    record
+}
+
+/// Adds what a monitor cannot return: a node's stderr, or a checker's counterexample.
+fn explain(violation: &mut Violation, session: &Session) {
+    if let Some((failure, stderr)) = session.failure.get()
+        && failure.property() == violation.property
+    {
+        violation.explanation = (!stderr.is_empty()).then(|| Explanation {
+            sentence: violation.message.clone(),
+            at_ns: violation.at_ns,
+            details: stderr.iter().map(|line| format!("stderr: {line}")).collect(),
+            ..Explanation::default()
+        });
+    } else if let Some(counterexample) = session.counterexample.get()
+        && violation.property == VALID_HISTORY
+    {
+        violation.at_ns = counterexample.at_ns;
+        violation.explanation = Some(counterexample.clone());
+    }
+}
+
+fn twins(plan: &Plan, seed: u64, watch: &Watch) -> Result<Record, Box<Divergence>> {
+    let (first, second) = (run(plan, seed, watch), run(plan, seed, watch));
+    Divergence::between(&first, &second).map_or(Ok(first), |divergence| Err(Box::new(divergence)))
+}
+
+fn observed_run(plan: &Plan, seed: u64, watch: &Watch, window: Window) -> (Record, Vec<Step>) {
+    let (plan, session) = prepare(plan, false);
+    let stop_when_idle = window.stop_when_idle && !session.workload.has_final_reads();
+    session.enter(|| {
+        let run = (ENGINE.stage)(&plan).observed_run().expect("the engine records steps");
+        run(&plan, seed, watch, Window { stop_when_idle, ..window })
+    })
+}
+
+fn stage(_: &Plan) -> Box<dyn Stage + '_> {
+    Box::new(SearchOnly)
+}
+
+/// Supports guided search, but not scripts.
+struct SearchOnly;
+
+impl Stage for SearchOnly {
+    fn command(&mut self, _: &[&str]) -> Result<Vec<String>, String> {
+        Err("scripts cannot run external programs".to_owned())
+    }
+
+    fn violations(&self) -> &[Violation] {
+        &[]
+    }
+
+    fn observed_run(&self) -> Option<ObservedRun> {
+        Some(observed_run)
+    }
+}

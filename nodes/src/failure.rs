@@ -1,0 +1,45 @@
+//! The ways in which a program can fail as a process.
+
+/// Each text continues a sentence that starts with the node's name.
+#[derive(Clone, Debug)]
+pub(crate) enum Failure {
+    Exited(String),
+    /// A step did not end.
+    Hung(String),
+    /// Steps end, but requests get no reply.
+    Silent(String),
+    Flooded(String),
+    Invalid(String),
+    NeedsRealTime(String),
+}
+
+pub(crate) const ALIVE: &str = "node_alive";
+pub(crate) const RESPONSIVE: &str = "node_responsive";
+pub(crate) const PROTOCOL: &str = "node_protocol";
+
+impl Failure {
+    pub(crate) fn property(&self) -> &'static str {
+        match self {
+            Failure::Exited(_) => ALIVE,
+            Failure::Hung(_) | Failure::Silent(_) => RESPONSIVE,
+            _ => PROTOCOL,
+        }
+    }
+
+    pub(crate) fn describe(&self, node: &str) -> String {
+        match self {
+            Failure::Exited(text) | Failure::Invalid(text) => format!("{node} {text}"),
+            Failure::Hung(text) | Failure::Silent(text) => format!("{node} hung: it {text}"),
+            Failure::Flooded(text) => format!("{node} flooded the simulator: it {text}"),
+            Failure::NeedsRealTime(text) => format!("{node} is not repeatable: it {text}"),
+        }
+    }
+}
+
+/// The start of a program's text, for a message.
+pub(crate) fn excerpt(text: &str) -> String {
+    match text.char_indices().nth(200) {
+        Some((end, _)) => format!("{}...", &text[..end]),
+        None => text.to_owned(),
+    }
+}

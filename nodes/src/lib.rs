@@ -1,0 +1,26 @@
+//! Runs programs in any language as the nodes of a simulation, using Maelstrom's JSON protocol.
+//!
+//! Add [`ENTRY`] to a catalog, load a scenario whose protocol is `maelstrom`, and run it inside
+//! [`Program::bind`]. A scenario cannot name a program. Programs are not sandboxed.
+
+mod client;
+mod config;
+mod entry;
+mod failure;
+mod interpreter;
+mod message;
+mod process;
+mod program;
+mod protocol;
+mod server;
+mod services;
+mod session;
+mod workload;
+
+pub use entry::ENTRY;
+pub use program::Program;
+
+/// Locks a mutex, ignoring poisoning.
+fn lock<T>(mutex: &std::sync::Mutex<T>) -> std::sync::MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
+}

@@ -1,0 +1,217 @@
+//! Runs one program step by step: through a launcher, by the lockstep extension, or in real time.
+
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use rehearsal_sim::time::{LocalTime, Span};
+
+use super::{Process, Watchdog};
+use crate::failure::Failure;
+use crate::message::{Envelope, Line};
+use crate::session::Session;
+use crate::{Program, lock};
+
+/// How often the output of a real-time program is collected.
+const POLL: Span = Span::millis(2);
+const MAX_STEP_LINES: usize = 50_000;
+const STARTUP_FACTOR: u32 = 3;
+
+/// The input and output of one step.
+pub(crate) struct Step<'a> {
+    pub(crate) now: LocalTime,
+    pub(crate) wall: LocalTime,
+    pub(crate) message: Option<&'a Envelope>,
+    pub(crate) sent: Vec<Envelope>,
+    pub(crate) wake: Option<LocalTime>,
+}
+
+pub(crate) struct Driver {
+    program: Program,
+    /// `None` before the first step and after a failure.
+    process: Option<Process>,
+    name: String,
+    /// Sent with the first step.
+    seed: Option<u64>,
+    is_lockstep: bool,
+    is_reusable: bool,
+    delivered: u64,
+}
+
+impl Driver {
+    pub(crate) fn new(program: Program, name: String, seed: u64) -> Driver {
+        let seed = Some(seed);
+        Driver {
+            program,
+            process: None,
+            name,
+            seed,
+            is_lockstep: true,
+            is_reusable: false,
+            delivered: 0,
+        }
+    }
+
+    /// Runs a step. The first one starts the process, and must deliver `init`.
+    pub(crate) fn step(&mut self, step: &mut Step<'_>, session: &Session) -> Result<(), Failure> {
+        let limit = Duration::from_nanos(session.config.step_limit.0);
+        if self.process.is_none() {
+            return self.start(step, session, limit * STARTUP_FACTOR);
+        }
+        if self.is_lockstep {
+            return self.lockstep(step, limit);
+        }
+        session.pace(step.now);
+        self.write_message(step);
+        step.wake = Some(step.now + POLL);
+        self.collect(step, None)
+    }
+
+    /// Kills the process and returns the last lines of its stderr.
+    pub(crate) fn kill(&mut self) -> Vec<String> {
+        self.process.take().map(Process::kill).unwrap_or_default()
+    }
+
+    fn process(&mut self) -> &mut Process {
+        self.process.as_mut().expect("the process is running")
+    }
+
+    fn start(
+        &mut self,
+        step: &mut Step<'_>,
+        session: &Session,
+        limit: Duration,
+    ) -> Result<(), Failure> {
+        let (shared, seed) = (self.program.shared.clone(), self.seed);
+        let is_direct = session.is_real_time || shared.speaks_lockstep.load(Ordering::Relaxed);
+        if shared.interpreter.is_some() && !is_direct {
+            if session.config.real_time {
+                return Err(Failure::NeedsRealTime("runs with maelstrom.real_time".to_owned()));
+            }
+            self.spawn(true, session)?;
+            let is_reusable =
+                matches!(self.first_line(limit)?, Line::Launched { is_reusable: true });
+            self.process().group.forks = is_reusable;
+            let result = self.lockstep(step, limit);
+            if !step.sent.first().is_some_and(Envelope::requests_lockstep) {
+                self.is_reusable = !session.config.log_stderr;
+                return result;
+            }
+            shared.speaks_lockstep.store(true, Ordering::Relaxed);
+            (self.seed, self.delivered) = (seed, 0);
+            step.sent.clear();
+        }
+        self.spawn(false, session)?;
+        self.write_message(step);
+        let Line::Message(first) = self.first_line(limit)? else { return Err(not_negotiated()) };
+        self.is_lockstep = first.requests_lockstep();
+        step.sent.push(first);
+        if self.is_lockstep {
+            step.message = None;
+            return self.lockstep(step, limit);
+        }
+        if !session.is_real_time {
+            return Err(Failure::NeedsRealTime("does not use the lockstep extension".to_owned()));
+        }
+        step.wake = Some(step.now + POLL);
+        Ok(())
+    }
+
+    fn spawn(&mut self, with_launcher: bool, session: &Session) -> Result<(), Failure> {
+        let idle = with_launcher.then(|| lock(&self.program.shared.idle_launchers).pop()).flatten();
+        let process = idle
+            .map_or_else(|| Process::spawn(self.program.command(with_launcher)), Ok)
+            .map_err(|error| Failure::Exited(format!("could not be started: {error}")))?;
+        if session.config.log_stderr {
+            process.stderr.echo_as(&self.name);
+        }
+        self.process = Some(process);
+        Ok(())
+    }
+
+    fn first_line(&mut self, limit: Duration) -> Result<Line, Failure> {
+        match self.process().read(Some(&mut Watchdog::new(limit))) {
+            Err(Failure::Hung(_)) => Err(Failure::Hung(
+                "did not reply to init; end each message with a newline and flush stdout"
+                    .to_owned(),
+            )),
+            line => Line::parse(&line?.unwrap_or_default()),
+        }
+    }
+
+    fn encode(&mut self, step: &Step<'_>) -> Option<String> {
+        let line = step.message?.line(self.delivered);
+        self.delivered += 1;
+        Some(line)
+    }
+
+    fn write_message(&mut self, step: &Step<'_>) {
+        if let Some(line) = self.encode(step) {
+            self.process().write(line);
+        }
+    }
+
+    fn lockstep(&mut self, step: &mut Step<'_>, limit: Duration) -> Result<(), Failure> {
+        let seed = self.seed.take().map_or_else(String::new, |seed| format!(r#","seed":{seed}"#));
+        let message = self.encode(step).unwrap_or_else(|| "null".to_owned());
+        let (now, wall) = (step.now.0, step.wall.0);
+        // The launchers rely on `msg` being the last field.
+        self.process().write(format!(r#"{{"now":{now},"wall":{wall}{seed},"msg":{message}}}"#));
+        self.collect(step, Some(Watchdog::new(limit)))
+    }
+
+    /// Reads the output of a step. An invalid line is reported only when the step ends, so that the
+    /// stderr shown with it is the same in every run.
+    fn collect(
+        &mut self,
+        step: &mut Step<'_>,
+        mut watchdog: Option<Watchdog>,
+    ) -> Result<(), Failure> {
+        self.process().step_bytes = 0;
+        let mut result = Ok(());
+        for _ in 0..MAX_STEP_LINES {
+            let line = match self.process().read(watchdog.as_mut()) {
+                Ok(Some(line)) => line,
+                Ok(None) => return result,
+                Err(exit @ Failure::Exited(_)) => return result.and(Err(exit)),
+                Err(Failure::Hung(text)) => {
+                    let Err(Failure::Invalid(cause)) = result else {
+                        return Err(Failure::Hung(text));
+                    };
+                    return Err(Failure::Hung(format!("{text}, after it {cause}")));
+                }
+                Err(failure) => return Err(failure),
+            };
+            match Line::parse(&line) {
+                Ok(Line::Message(message)) => step.sent.push(message),
+                Ok(Line::Idle(wake)) if self.is_lockstep => {
+                    step.wake = wake;
+                    return result;
+                }
+                Ok(Line::Unsupported(feature)) => {
+                    return Err(Failure::NeedsRealTime(format!("uses {feature}")));
+                }
+                Ok(_) => return Err(not_negotiated()),
+                Err(failure) => result = result.and(Err(failure)),
+            }
+        }
+        Err(Failure::Flooded(format!("printed over {MAX_STEP_LINES} lines in one step")))
+    }
+}
+
+fn not_negotiated() -> Failure {
+    Failure::Invalid(
+        r#"ended a step, but did not start with an init_ok that has "lockstep": true"#.to_owned(),
+    )
+}
+
+impl Drop for Driver {
+    fn drop(&mut self) {
+        if let Some(process) =
+            self.process.take_if(|process| process.group.forks && self.is_reusable)
+        {
+            process.write("reset".to_owned());
+            lock(&self.program.shared.idle_launchers).push(process);
+        }
+        self.kill();
+    }
+}

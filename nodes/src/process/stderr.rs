@@ -1,0 +1,76 @@
+//! Drains a program's stderr and keeps its last lines.
+
+use std::collections::VecDeque;
+use std::io::{self, BufRead, BufReader, Read, Write};
+use std::process::ChildStderr;
+use std::sync::{Arc, Mutex};
+use std::thread::{self, JoinHandle};
+use std::time::Duration;
+
+use super::{CHUNK_BYTES, background};
+use crate::failure::excerpt;
+use crate::lock;
+
+const TAIL_LINES: usize = 20;
+
+pub(super) struct Stderr {
+    log: Arc<Mutex<Log>>,
+    reader: JoinHandle<()>,
+}
+
+#[derive(Default)]
+struct Log {
+    tail: VecDeque<String>,
+    echo_as: Option<String>,
+}
+
+impl Log {
+    fn push(&mut self, mut line: &str) {
+        // A launcher writes NUL when it starts another node.
+        if let Some((_, rest)) = line.rsplit_once('\0') {
+            self.tail.clear();
+            line = rest;
+        }
+        if line.is_empty() {
+            return;
+        }
+        if let Some(name) = &self.echo_as {
+            let _ = writeln!(io::stderr(), "{name}: {}", line.replace(char::is_control, " "));
+        }
+        if self.tail.len() == TAIL_LINES {
+            self.tail.pop_front();
+        }
+        self.tail.push_back(excerpt(line));
+    }
+}
+
+impl Stderr {
+    pub(super) fn collect(pipe: ChildStderr) -> io::Result<Stderr> {
+        let log = Arc::<Mutex<Log>>::default();
+        let shared = Arc::clone(&log);
+        let reader = background(Box::new(move || {
+            let (mut pipe, mut line) = (BufReader::new(pipe), Vec::new());
+            while let Ok(1..) = pipe.by_ref().take(CHUNK_BYTES as u64).read_until(b'\n', &mut line)
+            {
+                lock(&shared).push(String::from_utf8_lossy(&line).trim_end());
+                line.clear();
+            }
+        }))?;
+        Ok(Stderr { log, reader })
+    }
+
+    /// Copies the log to our stderr, with a prefix.
+    pub(super) fn echo_as(&self, name: &str) {
+        let mut log = lock(&self.log);
+        log.echo_as = Some(name.to_owned());
+        std::mem::take(&mut log.tail).iter().for_each(|line| log.push(line));
+    }
+
+    /// Waits for the pipe to close, but not forever: a detached process may have inherited it.
+    pub(super) fn tail(self) -> Vec<String> {
+        for _ in (0..3000).take_while(|_| !self.reader.is_finished()) {
+            thread::sleep(Duration::from_millis(1));
+        }
+        std::mem::take(&mut lock(&self.log).tail).into()
+    }
+}

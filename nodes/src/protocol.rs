@@ -1,0 +1,206 @@
+//! The protocol that the engine runs: programs as servers, with built-in clients and services.
+
+use std::fmt;
+
+use rehearsal_sim::assessment::Assessment;
+use rehearsal_sim::bug::NoBugs;
+use rehearsal_sim::effects::Effects;
+use rehearsal_sim::history::CallId;
+use rehearsal_sim::invariant::{Breach, Evidence, Invariant, Monitor, Note};
+use rehearsal_sim::kinds;
+use rehearsal_sim::protocol::{self, Boot, Input, NodeId, Protocol, RoleInfo, Standing};
+use rehearsal_sim::service::Outcome;
+use serde_json::Value;
+
+use crate::client::Client;
+use crate::config::{Config, Workload};
+use crate::failure::{ALIVE, Failure, PROTOCOL, RESPONSIVE, excerpt};
+use crate::message::{Kind, Message};
+use crate::server::Server;
+use crate::session::Session;
+use crate::workload::{Api, Checker, Reply, Request, VALID_HISTORY};
+
+pub(crate) type Fx<'a> = Effects<'a, Node>;
+
+pub(crate) enum Node {
+    Server(Server),
+    Client(Client),
+    Service,
+}
+
+impl fmt::Debug for Node {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Node").finish_non_exhaustive()
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Role {
+    Server,
+    Client,
+    Service,
+}
+
+impl protocol::Role for Role {
+    const ALL: &'static [(Role, RoleInfo)] = &[
+        (Role::Server, RoleInfo::new("server", "servers", 3)),
+        (Role::Client, RoleInfo::new("client", "clients", 3).called()),
+        (Role::Service, RoleInfo::new("service", "services", 1)),
+    ];
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum Timer {
+    Wake,
+    HealthCheck,
+    Timeout(u64),
+    FinalReads,
+}
+kinds!(Timer { Wake, HealthCheck, Timeout, FinalReads });
+
+pub(crate) enum Event {
+    Invoked(CallId, Request),
+    Completed(CallId, Outcome<Reply>),
+    FinalRead(NodeId, Reply),
+    Failed(NodeId, Failure),
+}
+kinds!(Event { Invoked, Completed, FinalRead, Failed });
+
+impl fmt::Debug for Event {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&excerpt(&match self {
+            Event::Invoked(call, request) => format!("Invoked #{}: {request:?}", call.0),
+            Event::Completed(call, outcome) => format!("Completed #{}: {outcome:?}", call.0),
+            Event::FinalRead(server, reply) => format!("FinalRead of {server:?}: {reply:?}"),
+            Event::Failed(server, failure) => format!("Failed: {server:?}, {}", failure.property()),
+        }))
+    }
+}
+
+/// Ends the run because of a server's program.
+pub(crate) fn fail(session: &Session, server: NodeId, failure: Failure, fx: &mut Fx<'_>) {
+    let driver = session.drivers.borrow_mut().get_mut(server.index()).and_then(Option::take);
+    let stderr = driver.map(|mut driver| driver.kill()).unwrap_or_default();
+    if session.failure.set((failure.clone(), stderr)).is_ok() {
+        fx.note(Event::Failed(server, failure));
+    }
+}
+
+/// Reports the failures that violate one property.
+struct Health(&'static str);
+
+impl Monitor<Event> for Health {
+    fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
+        match note.event {
+            Event::Failed(server, failure) if failure.property() == self.0 => {
+                let message = failure.describe(&format!("n{}", server.0 + 1));
+                Err(Breach { message, nodes: vec![*server] })
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn examined(&self) -> Option<Evidence> {
+        Some(Evidence::new(Session::current().events.get(), "events"))
+    }
+}
+
+const GUIDE: &str = "docs/guides/any-language.md";
+
+impl Protocol for Node {
+    const NAME: &'static str = "maelstrom";
+    const SUMMARY: &'static str =
+        "Your own program (--bin), in any language, speaking Maelstrom's JSON protocol.";
+    const INVARIANTS: &'static [Invariant<Event>] = &[
+        Invariant {
+            name: VALID_HISTORY,
+            sentence: "The replies satisfy the workload's guarantee; lin-kv uses `linearizable` instead.",
+            citation: "Maelstrom, doc/workloads.md",
+            new: |_| Box::new(Checker::default()),
+        },
+        Invariant {
+            name: ALIVE,
+            sentence: "No program exits by itself.",
+            citation: GUIDE,
+            new: |_| Box::new(Health(ALIVE)),
+        },
+        Invariant {
+            name: RESPONSIVE,
+            sentence: "Every program finishes its steps and responds to requests.",
+            citation: GUIDE,
+            new: |_| Box::new(Health(RESPONSIVE)),
+        },
+        Invariant {
+            name: PROTOCOL,
+            sentence: "Programs print only valid messages, within the limits of the run.",
+            citation: GUIDE,
+            new: |_| Box::new(Health(PROTOCOL)),
+        },
+    ];
+    const METRICS: &'static [&'static str] =
+        &["server_messages", "service_requests", "host_dependent", "real_time_lag_ns"];
+    const KEY_FIGURES: &'static [(&'static str, &'static str)] = &[
+        ("server_messages", "messages between servers"),
+        ("real_time_lag_ns", "lag behind the real clock"),
+    ];
+    const RANKS: &'static [&'static str] = &["leader", "candidate", "follower"];
+
+    type Bug = NoBugs;
+    type Config = Config;
+    type Role = Role;
+    type Service = Api;
+    type Message = Message;
+    type Timer = Timer;
+    type Record = Value;
+    type Event = Event;
+
+    fn boot(boot: Boot<'_, Node>, fx: &mut Fx<'_>) -> Node {
+        match boot.role {
+            Role::Server => Node::Server(Server::boot(boot.disk, fx)),
+            Role::Client => Node::Client(Client::boot(fx)),
+            Role::Service => Node::Service,
+        }
+    }
+
+    fn step(&mut self, input: Input<Node>, fx: &mut Fx<'_>) {
+        match (self, input) {
+            (Node::Server(server), input) => server.step(input, fx),
+            (Node::Client(client), input) => client.step(input, fx),
+            (Node::Service, Input::Message { from, body: Message(_, request) }) => {
+                let session = Session::current();
+                let reply = session.services.borrow_mut().handle(&request, &mut |n| fx.pick(n));
+                let to = session.route(&request.src).filter(|(to, _)| *to != fx.me());
+                fx.count("service_requests", 1);
+                fx.send(
+                    to.map_or(from, |(to, _)| to),
+                    Message(Kind::ServiceReply, request.reply(reply)),
+                );
+            }
+            (Node::Service, _) => {}
+        }
+    }
+
+    fn standing(&self) -> Standing {
+        if let Node::Server(server) = self { server.status } else { Standing::NONE }
+    }
+
+    fn assess(_: &Config, run: &mut Assessment) {
+        let session = Session::current();
+        let was_killed =
+            matches!(session.failure.get(), Some((Failure::Hung(_) | Failure::Flooded(_), _)));
+        run.set_metric("host_dependent", u64::from(was_killed || session.is_real_time));
+        if session.is_real_time {
+            run.warn("not repeatable: the program ran in real time");
+            let lag = u64::try_from(session.lag.get().as_nanos()).unwrap_or(u64::MAX);
+            run.set_metric("real_time_lag_ns", lag);
+        }
+        if session.workload == Workload::LinKv {
+            run.unchecked(&[VALID_HISTORY], "lin-kv is checked with `linearizable = true`");
+        } else {
+            run.unchecked(
+                &["linearizable"],
+                "this workload is checked with `valid_history = true`",
+            );
+        }
+    }
+}

@@ -1,0 +1,118 @@
+//! The state that the nodes of one run share. A run stays on one thread, and catalog entries cannot
+//! carry data, so it is thread-local.
+
+use std::cell::{Cell, OnceCell, RefCell};
+use std::rc::Rc;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use rehearsal_sim::check::Explanation;
+use rehearsal_sim::plan::Plan;
+use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::time::{LocalTime, Span};
+
+use crate::Program;
+use crate::config::{Config, Workload};
+use crate::failure::Failure;
+use crate::message::Kind;
+use crate::process::Driver;
+use crate::services::{self, Services};
+
+/// The simulation catches up with the real clock by at most this much.
+const MAX_CATCH_UP: Duration = Duration::from_millis(10);
+
+thread_local! {
+    static CURRENT: RefCell<Option<Rc<Session>>> = const { RefCell::new(None) };
+}
+
+pub(crate) struct Session {
+    pub(crate) program: Option<Program>,
+    pub(crate) config: Config,
+    pub(crate) workload: Workload,
+    pub(crate) is_real_time: bool,
+    pub(crate) servers: u32,
+    pub(crate) clients: u32,
+    pub(crate) duration: Span,
+    /// One per server; `None` while it is down.
+    pub(crate) drivers: RefCell<Vec<Option<Driver>>>,
+    /// Kept here so that the data survives a crash of the service node.
+    pub(crate) services: RefCell<Services>,
+    /// The steps and messages so far.
+    pub(crate) events: Cell<u64>,
+    /// The failure that ended the run, with the node's stderr.
+    pub(crate) failure: OnceCell<(Failure, Vec<String>)>,
+    pub(crate) counterexample: OnceCell<Explanation>,
+    /// How far the simulation has fallen behind the real clock.
+    pub(crate) lag: Cell<Duration>,
+    /// The latest simulated time, and the real time that corresponds to it.
+    paced: Cell<Option<(LocalTime, Instant)>>,
+}
+
+impl Session {
+    pub(crate) fn new(plan: &Plan, config: &Config, is_real_time: bool) -> Rc<Session> {
+        let count = |role| plan.nodes.iter().map(|node| u32::from(node.role == role)).sum();
+        Rc::new(Session {
+            program: Program::current(),
+            config: config.clone(),
+            workload: config.workload.expect("the loader requires a workload"),
+            is_real_time,
+            servers: count(0),
+            clients: count(1),
+            duration: plan.duration,
+            drivers: RefCell::new((0..count(0)).map(|_| None).collect()),
+            services: RefCell::default(),
+            events: Cell::default(),
+            failure: OnceCell::new(),
+            counterexample: OnceCell::new(),
+            lag: Cell::default(),
+            paced: Cell::default(),
+        })
+    }
+
+    pub(crate) fn enter<R>(self: &Rc<Self>, run: impl FnOnce() -> R) -> R {
+        CURRENT.set(Some(Rc::clone(self)));
+        let result = run();
+        CURRENT.set(None);
+        result
+    }
+
+    pub(crate) fn current() -> Rc<Session> {
+        CURRENT.with_borrow(Clone::clone).expect("the catalog entry starts every run")
+    }
+
+    /// The ID by which programs know a server.
+    pub(crate) fn server_id(&self, server: NodeId) -> String {
+        let number = server.0 + 1;
+        format!("n{}", if self.config.zero_based_ids { number % self.servers } else { number })
+    }
+
+    pub(crate) fn server_ids(&self) -> Vec<String> {
+        let first = u32::from(!self.config.zero_based_ids);
+        (first..first + self.servers).map(|number| format!("n{number}")).collect()
+    }
+
+    /// Finds the destination of a program's message.
+    pub(crate) fn route(&self, dest: &str) -> Option<(NodeId, Kind)> {
+        if services::NAMES.contains(&dest) {
+            return Some((NodeId(self.servers + self.clients), Kind::ServiceRequest));
+        }
+        let number: u32 = dest.get(1..)?.parse().ok()?;
+        if dest.starts_with('c') && (1..=self.clients).contains(&number) {
+            return Some((NodeId(self.servers + number - 1), Kind::Reply));
+        }
+        let server = NodeId(number.wrapping_sub(1).min(self.servers - 1));
+        (self.server_id(server) == dest).then_some((server, Kind::Peer))
+    }
+
+    /// Sleeps until the real clock reaches `now`.
+    pub(crate) fn pace(&self, now: LocalTime) {
+        let real = Instant::now();
+        let (last, last_real) = self.paced.get().unwrap_or((now, real));
+        let now = now.max(last);
+        let due = last_real + Duration::from_nanos(now.since(last).0);
+        thread::sleep(due.saturating_duration_since(real));
+        let lag = real.saturating_duration_since(due + MAX_CATCH_UP);
+        self.lag.set(self.lag.get() + lag);
+        self.paced.set(Some((now, due + lag)));
+    }
+}

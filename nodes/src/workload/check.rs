@@ -1,0 +1,250 @@
+//! Records the clients' history, and passes it to the workload's checker when the run ends.
+
+use std::collections::BTreeMap;
+
+use rehearsal_sim::assessment::Assessment;
+use rehearsal_sim::check::model::{Counter, CounterOp, CounterReply, Set, SetOp, SetReply};
+use rehearsal_sim::check::transactions::{Anomaly, Demand, Level, list_append, rw_register};
+use rehearsal_sim::check::{Bar, Explanation, Verdict, counter_bounds, final_set, unique_ids};
+use rehearsal_sim::history::{Call, CallId, History};
+use rehearsal_sim::invariant::{Breach, Evidence, Monitor, Note};
+use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::service::Outcome;
+use rehearsal_sim::time::SimTime;
+
+use super::{Reply, Request, kafka};
+use crate::client::FINAL_READS;
+use crate::config::Workload;
+use crate::failure::excerpt;
+use crate::protocol::Event;
+use crate::session::Session;
+
+pub(crate) const VALID_HISTORY: &str = "valid_history";
+
+pub(super) type Calls = [Call<Request, Reply>];
+
+#[derive(Default)]
+pub(crate) struct Checker {
+    history: History<Request, Reply>,
+    /// Maps the engine's call IDs to those of the history.
+    open: BTreeMap<u64, u64>,
+    final_reads: Vec<(NodeId, SimTime, Reply)>,
+}
+
+impl Monitor<Event> for Checker {
+    fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
+        match note.event {
+            Event::Invoked(call, request) => {
+                let client = note.node.0 + 1 - Session::current().servers;
+                self.open.insert(call.0, self.history.call(client, request.clone(), note.at).0);
+            }
+            Event::Completed(call, outcome) => {
+                self.history.end(CallId(self.open[&call.0]), outcome.clone(), note.at);
+            }
+            Event::FinalRead(server, reply) => {
+                self.final_reads.retain(|(other, ..)| other != server);
+                self.final_reads.push((*server, note.at, reply.clone()));
+            }
+            Event::Failed(..) => {}
+        }
+        Ok(())
+    }
+
+    fn examined(&self) -> Option<Evidence> {
+        let workload = Session::current().workload;
+        let weight = |call: &Call<Request, Reply>| match &call.outcome {
+            Outcome::Ok(Reply::Records(batch)) => batch.records.len() as u64,
+            Outcome::Ok(_) => {
+                u64::from(workload != Workload::Kafka && call.operation != Request::Read)
+            }
+            _ => 0,
+        };
+        let unit = match workload {
+            Workload::Kafka => "polled records",
+            _ if workload.has_final_reads() => "acknowledged updates",
+            _ => "replies",
+        };
+        Some(Evidence::new(self.history.calls.iter().map(weight).sum(), unit))
+    }
+
+    fn finish(&mut self, run: &mut Assessment) -> Result<(), Breach> {
+        let session = Session::current();
+        let reason = if session.failure.get().is_some() {
+            "a program failed"
+        } else if session.workload.has_final_reads()
+            && self.final_reads.len() < session.servers as usize
+        {
+            "a server did not answer the final read"
+        } else {
+            match self.verdict(&session) {
+                (Verdict::Pass, _) if self.lacks_a_request_type() => {
+                    let reason = "all requests of one type failed or timed out";
+                    run.unchecked(&["linearizable"], reason);
+                    reason
+                }
+                (Verdict::Pass, _) => return Ok(()),
+                (Verdict::Inconclusive(_), _) => {
+                    "the checker could not decide; try fewer operations"
+                }
+                (Verdict::Fail(found), server) => {
+                    let message = session.counterexample.get_or_init(|| found).sentence.clone();
+                    return Err(Breach { message, nodes: Vec::from_iter(server) });
+                }
+            }
+        };
+        run.unchecked(&[VALID_HISTORY], reason);
+        Ok(())
+    }
+}
+
+impl Checker {
+    /// A program that rejects every write, for example, has a valid but meaningless history.
+    fn lacks_a_request_type(&self) -> bool {
+        let mut counts = BTreeMap::<&str, [u64; 2]>::new();
+        for call in &self.history.calls {
+            let is_ok = matches!(call.outcome, Outcome::Ok(_));
+            counts.entry(call.operation.name()).or_default()[usize::from(is_ok)] += 1;
+        }
+        counts.values().any(|[failed, ok]| *failed >= 5 && *ok == 0)
+    }
+
+    /// Also returns the server whose final read is wrong.
+    fn verdict(&self, session: &Session) -> (Verdict, Option<NodeId>) {
+        let calls = &self.history.calls;
+        let verdict = match session.workload {
+            Workload::Broadcast | Workload::GSet => return self.converged(session, set),
+            Workload::GCounter | Workload::PnCounter => return self.converged(session, counter),
+            Workload::Echo => calls.iter().find_map(wrong_echo).unwrap_or(Verdict::Pass),
+            Workload::UniqueIds => {
+                let id = |_: &Request, reply: &Reply| match reply {
+                    Reply::Json(id) => Some(id.clone()),
+                    _ => None,
+                };
+                unique_ids(&self.history, |_| true, id).verdict
+            }
+            Workload::Kafka => kafka::check(calls),
+            Workload::TxnRwRegister | Workload::TxnListAppend => transactions(calls, session),
+            Workload::LinKv => Verdict::Pass,
+        };
+        (verdict, None)
+    }
+
+    /// Checks each server's final read against all updates. Earlier reads may be stale.
+    fn converged(
+        &self,
+        session: &Session,
+        check: fn(&Calls) -> Verdict,
+    ) -> (Verdict, Option<NodeId>) {
+        let mut calls = self.history.calls.clone();
+        let id = CallId(calls.len() as u64);
+        calls.retain(|call| call.operation != Request::Read);
+        for (server, at, reply) in &self.final_reads {
+            let called = SimTime((session.duration - FINAL_READS).0).min(*at);
+            let outcome = Outcome::Ok(reply.clone());
+            calls.push(Call {
+                id,
+                client: 1,
+                operation: Request::Read,
+                called,
+                ended: Some(*at),
+                outcome,
+            });
+            let mut verdict = check(&calls);
+            if let Verdict::Fail(found) = &mut verdict {
+                found.sentence = format!("n{} did not converge: {}", server.0 + 1, found.sentence);
+                // One lost update and the read explain the failure.
+                if found.bars.len() > 2 && found.details.len() > 2 {
+                    found.bars.drain(1..found.bars.len() - 1);
+                    found.details.drain(1..found.details.len() - 1);
+                }
+            }
+            if verdict != Verdict::Pass {
+                return (verdict, Some(*server));
+            }
+            calls.pop();
+        }
+        (Verdict::Pass, None)
+    }
+}
+
+fn wrong_echo(call: &Call<Request, Reply>) -> Option<Verdict> {
+    let Outcome::Ok(Reply::Json(echoed)) = &call.outcome else { return None };
+    let sent = call.operation.encode()["echo"].to_string();
+    (sent != *echoed).then(|| blame(call, format!("the echo of {sent} was {}", excerpt(echoed))))
+}
+
+fn set(calls: &Calls) -> Verdict {
+    let operation = |request: &Request| match *request {
+        Request::Broadcast(element) | Request::Insert(element) => Some(SetOp::Put(element)),
+        _ => Some(SetOp::Read),
+    };
+    let reply = |_: &Request, reply: &Reply| {
+        let Reply::Elements(mut elements) = reply.clone() else { return Some(SetReply::Done) };
+        elements.sort_unstable();
+        elements.dedup();
+        Some(SetReply::Elements(elements))
+    };
+    final_set::<Set>(&convert(calls, &operation, &reply)).verdict
+}
+
+fn counter(calls: &Calls) -> Verdict {
+    let operation = |request: &Request| match *request {
+        Request::Add(delta) => Some(CounterOp::Add(delta)),
+        _ => Some(CounterOp::Read),
+    };
+    let reply = |_: &Request, reply: &Reply| match *reply {
+        Reply::Total(total) => Some(CounterReply::Value(total)),
+        _ => Some(CounterReply::Done),
+    };
+    counter_bounds::<Counter>(&convert(calls, &operation, &reply)).verdict
+}
+
+fn transactions(calls: &Calls, session: &Session) -> Verdict {
+    let history = convert(
+        calls,
+        &|request| if let Request::Txn(micros) = request { Some(micros.clone()) } else { None },
+        &|_, reply| if let Reply::Txn(micros) = reply { Some(micros.clone()) } else { None },
+    );
+    let level = session.config.level().expect("the loader requires a level");
+    let check = if session.workload == Workload::TxnListAppend { list_append } else { rw_register };
+    let result = check(&history, Demand { level, has_real_time: true });
+    if level != Level::ReadCommitted || !matches!(result.verdict, Verdict::Fail(_)) {
+        return result.verdict;
+    }
+    // Maelstrom uses Adya's read committed, which does not require monotonic reads.
+    let is_forbidden = |anomaly| level.forbids(anomaly) && !matches!(anomaly, Anomaly::Axiom(..));
+    let worst = result.findings.into_iter().find(|found| is_forbidden(found.anomaly));
+    worst.map_or(Verdict::Pass, |found| Verdict::Fail(found.explanation))
+}
+
+/// Translates calls into a checker's types, omitting those without a translation.
+pub(super) fn convert<O, R>(
+    calls: &Calls,
+    operation: &dyn Fn(&Request) -> Option<O>,
+    reply: &dyn Fn(&Request, &Reply) -> Option<R>,
+) -> History<O, R> {
+    let calls = calls.iter().filter_map(|call| {
+        let outcome = match &call.outcome {
+            Outcome::Ok(result) => Outcome::Ok(reply(&call.operation, result)?),
+            Outcome::Failed => Outcome::Failed,
+            Outcome::Unknown => Outcome::Unknown,
+        };
+        let Call { id, client, called, ended, .. } = *call;
+        Some(Call { id, client, operation: operation(&call.operation)?, called, ended, outcome })
+    });
+    History { calls: calls.collect() }
+}
+
+/// A violation by a single call.
+pub(super) fn blame(call: &Call<Request, Reply>, sentence: String) -> Verdict {
+    let at_ns = call.ended.unwrap_or(call.called).0;
+    let bar = Bar {
+        client: call.client,
+        text: format!("{:?}", call.operation),
+        called_ns: call.called.0,
+        ended_ns: Some(at_ns),
+        is_blamed: true,
+        ..Bar::default()
+    };
+    Verdict::Fail(Explanation { sentence, at_ns, bars: vec![bar], ..Explanation::default() })
+}

@@ -1,0 +1,176 @@
+//! The requests and replies of all workloads. They share one `Service`, so the engine is compiled once.
+
+mod check;
+mod codec;
+mod kafka;
+
+use rehearsal_sim::check::log::Batch;
+use rehearsal_sim::check::model::{Register, RegisterOp, RegisterReply};
+use rehearsal_sim::check::transactions::Micro;
+use rehearsal_sim::service::{Accepts, Ask, Operation, Said, Sequential, Service, Told};
+
+pub(crate) use self::check::{Checker, VALID_HISTORY};
+pub(crate) use self::kafka::Consumer;
+use crate::config::Workload;
+use crate::session::Session;
+
+const MAX_TXN_LENGTH: u64 = 4;
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum Request {
+    Echo(String),
+    Generate,
+    Broadcast(u64),
+    Insert(u64),
+    Add(i64),
+    Read,
+    Key(u64, RegisterOp),
+    Send { key: u64, value: u64 },
+    Poll { key: u64, offset: u64 },
+    Commit { key: u64, offset: u64 },
+    ListCommitted { key: u64 },
+    Txn(Vec<Micro>),
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Reply {
+    Done,
+    Json(String),
+    Elements(Vec<u64>),
+    Total(i64),
+    Register(RegisterReply),
+    Offset(u64),
+    Records(Batch),
+    Txn(Vec<Micro>),
+}
+
+impl Operation for Request {
+    const KINDS: &'static [&'static str] = &["read", "write", "cas"];
+
+    fn kind(&self) -> usize {
+        match self {
+            Request::Key(_, RegisterOp::Cas { .. }) => 2,
+            Request::Key(_, RegisterOp::Read)
+            | Request::Read
+            | Request::Poll { .. }
+            | Request::ListCommitted { .. } => 0,
+            _ => 1,
+        }
+    }
+
+    fn object(&self) -> u64 {
+        if let Request::Key(key, _) = self { *key } else { 0 }
+    }
+}
+
+/// The engine checks lin-kv as a set of registers. It sees every other reply as `Done`, and
+/// [`Checker`] gets the contents through events.
+#[derive(Debug)]
+pub(crate) struct Api;
+
+impl Service for Api {
+    type Operation = Request;
+    type Reply = RegisterReply;
+    type Model = Api;
+
+    fn compose(ask: &Ask) -> Request {
+        let Ask { key, serial, draw, .. } = *ask;
+        match (Session::current().workload, Request::KINDS[ask.kind]) {
+            (Workload::Echo, _) => Request::Echo(format!("Please echo {serial}")),
+            (Workload::UniqueIds, _) => Request::Generate,
+            (Workload::TxnRwRegister, _) => transaction(ask, false),
+            (Workload::TxnListAppend, _) => transaction(ask, true),
+            (Workload::LinKv, "read") => Request::Key(key, RegisterOp::Read),
+            (Workload::LinKv, "write") => Request::Key(key, RegisterOp::Write(serial)),
+            (Workload::LinKv, _) => Request::Key(
+                key,
+                RegisterOp::Cas { from: ask.last_written.or(Some(0)), to: serial },
+            ),
+            // The client fills in its offsets.
+            (Workload::Kafka, "read") => match draw % 8 {
+                0 => Request::ListCommitted { key },
+                1 | 2 => Request::Commit { key, offset: 0 },
+                _ => Request::Poll { key, offset: 0 },
+            },
+            (Workload::Kafka, _) => Request::Send { key, value: serial },
+            (_, "read") => Request::Read,
+            (Workload::Broadcast, _) => Request::Broadcast(serial),
+            (Workload::GSet, _) => Request::Insert(serial),
+            (Workload::GCounter, _) => Request::Add((1 + draw % 5).cast_signed()),
+            (Workload::PnCounter, _) => Request::Add((draw % 11).cast_signed() - 5),
+        }
+    }
+
+    fn tell(request: &Request, reply: Option<&RegisterReply>) -> Told {
+        let value = match (request.register(), reply) {
+            (None, _) => Said::Text(request.encode().to_string()),
+            (_, Some(RegisterReply::Value(value))) => (*value).into(),
+            (Some(RegisterOp::Read), _) => Said::Nothing,
+            (Some(&RegisterOp::Write(value)), _) => value.into(),
+            (Some(&RegisterOp::Cas { from, to }), _) => Said::List(vec![from.into(), to.into()]),
+        };
+        let refused = (reply == Some(&RegisterReply::Mismatch)).then_some("mismatch");
+        Told {
+            f: request.name(),
+            key: request.register().map(|_| request.object()),
+            value,
+            refused,
+        }
+    }
+}
+
+/// Reads and writes of the chosen key and the two before it. Written values are unique.
+fn transaction(ask: &Ask, on_lists: bool) -> Request {
+    let micro = |index: u64| {
+        let bits = ask.draw >> (8 * (index + 1));
+        let (key, value) =
+            (ask.key.saturating_sub(bits / 2 % 3), ask.serial * MAX_TXN_LENGTH + index);
+        match (bits.is_multiple_of(2), on_lists) {
+            (true, true) => Micro::ReadList { key, values: None },
+            (true, false) => Micro::Read { key, value: None },
+            (false, true) => Micro::Append { key, value },
+            (false, false) => Micro::Write { key, value },
+        }
+    };
+    Request::Txn((0..=ask.draw % MAX_TXN_LENGTH).map(micro).collect())
+}
+
+impl Request {
+    fn register(&self) -> Option<&RegisterOp> {
+        if let Request::Key(_, operation) = self { Some(operation) } else { None }
+    }
+}
+
+impl Sequential for Api {
+    type Operation = Request;
+    type Reply = RegisterReply;
+    type State = Option<u64>;
+
+    fn initial() -> Option<u64> {
+        None
+    }
+
+    fn apply(state: &Option<u64>, request: &Request) -> (Option<u64>, RegisterReply) {
+        request.register().map_or((*state, RegisterReply::Done), |op| Register::apply(state, op))
+    }
+
+    fn is_read(request: &Request) -> bool {
+        request.register().is_none_or(Register::is_read)
+    }
+
+    fn is_blind_write(request: &Request) -> bool {
+        request.register().is_some_and(Register::is_blind_write)
+    }
+
+    fn accepts(request: &Request, reply: &RegisterReply) -> Accepts<Option<u64>> {
+        request.register().map_or(Accepts::Everywhere, |op| Register::accepts(op, reply))
+    }
+
+    fn origins(request: &Request, after: &Option<u64>) -> Option<Vec<Option<u64>>> {
+        Register::origins(request.register()?, after)
+    }
+
+    fn swaps(request: &Request) -> Option<(Option<u64>, Option<u64>)> {
+        Register::swaps(request.register()?)
+    }
+}

@@ -1,0 +1,95 @@
+//! `--bin`: the program that the servers of a `maelstrom` scenario run. No file can name one.
+
+use std::sync::Mutex;
+
+use clap::{Arg, ArgMatches, ValueHint};
+use rehearsal_experiments::runner::lock;
+use rehearsal_nodes::{ENTRY, Program};
+use rehearsal_scenarios::Loaded;
+use rehearsal_scenarios::shrink::Budget;
+use rehearsal_sim::simulation::Digest;
+
+use super::{Failure, exec, options, say};
+
+/// Runs of a program cost far more than those of a built-in protocol, so searches get fewer.
+pub(super) const SWEEP_SHRINK_BUDGET: Budget = Budget { runs: 75, events: 100_000 };
+pub(super) const SHRINK_RUNS: u64 = 500;
+pub(super) const EXPLORE_RUNS: u64 = 200;
+
+/// The path as the user wrote it.
+static PATH: Mutex<Option<String>> = Mutex::new(None);
+
+pub(super) fn arg() -> Arg {
+    Arg::new("bin").long("bin").value_name("PROGRAM").value_hint(ValueHint::ExecutablePath).display_order(100).help(
+        "The program that the servers of a Maelstrom scenario run: an executable, or a Python or \
+         JavaScript file. It is not sandboxed",
+    )
+}
+
+/// Keeps the program selected until the subcommand ends.
+pub(super) struct Selection(());
+
+pub(super) fn select(matches: &ArgMatches) -> Result<Option<Selection>, Failure> {
+    let path = matches.subcommand().and_then(|(_, args)| args.try_get_one::<String>("bin").ok()?);
+    let Some(path) = path else { return Ok(None) };
+    let help = "--bin takes the path of one file; use a wrapper script to pass arguments";
+    let program = Program::new(path).map_err(|error| Failure::new(say::clean(&error), help))?;
+    Program::set_default(Some(program));
+    *lock(&PATH) = Some(path.clone());
+    Ok(Some(Selection(())))
+}
+
+impl Drop for Selection {
+    fn drop(&mut self) {
+        Program::set_default(None);
+        *lock(&PATH) = None;
+    }
+}
+
+pub(super) fn is_set() -> bool {
+    lock(&PATH).is_some()
+}
+
+/// The option as part of a printed command.
+pub(super) fn option() -> Option<String> {
+    lock(&PATH).as_ref().map(|path| options::option("--bin", path))
+}
+
+/// Checks that there is a program exactly if the scenario needs one. Adds it to the fingerprints, so
+/// that a sweep does not reuse the results of another program.
+pub(super) fn attach(points: &mut [Loaded]) -> Result<(), Failure> {
+    let name = say::clean(&points[0].plan.scenario);
+    match (Program::current(), points.iter().any(|point| point.entry.name == ENTRY.name)) {
+        (None, false) => Ok(()),
+        (None, true) => Err(Failure::new(
+            format!("{name} needs a program to run as its servers"),
+            "add --bin PROGRAM; see docs/guides/any-language.md",
+        )),
+        (Some(_), false) => Err(Failure::new(
+            format!("--bin does not apply to {name}, which runs a built-in protocol"),
+            "choose a Maelstrom scenario, such as maelstrom/broadcast",
+        )),
+        (Some(program), true) => {
+            for point in points {
+                let mut digest = Digest::default();
+                digest.text(&point.fingerprint);
+                digest.word(program.fingerprint());
+                point.fingerprint = digest.to_string();
+            }
+            Ok(())
+        }
+    }
+}
+
+/// Refuses a program that needs the real clock. `feature` is the subcommand or flag that repeats runs.
+pub(super) fn require_repeatable(feature: &str, loaded: &Loaded, seed: u64) -> Result<(), Failure> {
+    let Some(program) = Program::current().filter(|_| is_set()) else { return Ok(()) };
+    if let Some(reason) = program.needs_real_time(&*exec::plan(loaded, seed)?, seed) {
+        return Err(Failure::new(
+            format!("{feature} needs repeatable runs, but {}", say::clean(&reason)),
+            "use `run` or `sweep`, or see docs/guides/any-language.md for virtual time",
+        ));
+    }
+    Program::set_default(Some(program.repeatable_only()));
+    Ok(())
+}

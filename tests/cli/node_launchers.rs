@@ -1,0 +1,75 @@
+//! `--bin`, with Python and JavaScript programs.
+
+use crate::support::{Place, Said, behind, repository, words};
+
+/// One request at a time, with a round trip of 2 ms.
+const IDS: &str = r#"
+protocol = "maelstrom"
+duration = "2s"
+maelstrom.workload = "unique-ids"
+cluster.servers = 1
+network.latency = "1ms"
+workload = { users = 1, think = "50ms" }
+expect = [{ valid_history = true }]
+"#;
+
+fn run(file: &str, style: &str, flags: &str) -> Said {
+    let place = Place::new();
+    place.write("ids.toml", IDS);
+    let mut command = place.command(&["run", "ids.toml", "--bin"]);
+    command.arg(repository().join("tests/nodes").join(file)).args(words(flags));
+    Said::of(&command.env("NODE_STYLE", style).output().unwrap())
+}
+
+#[test]
+#[ignore = "full tier"]
+fn every_style_of_io_repeats_in_virtual_time() {
+    for (file, styles, latency_ms) in [
+        ("styles.py", "loop bytes fileinput poll selector executor pipes callback", 22),
+        ("styles.py", "lockstep", 2),
+        ("styles.mjs", "readline data iterator", 22),
+        ("styles.mjs", "sync", 2),
+    ] {
+        for style in styles.split(' ') {
+            let [first, second] =
+                ["--json", "--json --twice"].map(|flags| run(file, style, flags).exits(0).json());
+            assert_eq!(first["digest"], second["digest"], "{style}");
+            assert_eq!(
+                first["latency_ns"]["p50"].as_u64().unwrap() / 1_000_000,
+                latency_ms,
+                "{style}"
+            );
+        }
+    }
+}
+
+#[test]
+#[ignore = "full tier"]
+fn threads_run_in_real_time_and_exceptions_are_shown() {
+    for (file, exception) in [("styles.py", "KeyError"), ("styles.mjs", "TypeError")] {
+        assert!(run(file, "threads", "--no-trace").exits(0).out.contains("not repeatable"));
+        assert!(run(file, "threads", "--twice").exits(2).err.contains("uses threads"));
+        let out = run(file, "unknown", "--no-trace").exits(1).out;
+        assert!(out.contains("n1 exited with code 1") && out.contains(exception), "{out}");
+    }
+}
+
+#[test]
+#[ignore = "full tier"]
+fn broadcast_fails_without_retries_and_passes_with_them() {
+    let place = Place::new();
+    let install = |file: &str| {
+        let source = repository().join("examples/labs/broadcast").join(file);
+        place.write("node", std::fs::read(source).unwrap());
+    };
+    let sweep = "sweep maelstrom/broadcast --bin node --seeds 0..20 --failures 1 --resume";
+    install("starter.py");
+    let out = place.run_line(sweep).exits(1).out;
+    assert!(out.contains("20 failed"), "{out}");
+    let minimal = behind("minimal:", &out).replacen("rehearsal run", "run --json", 1);
+    assert_eq!(place.run_line(&minimal).exits(1).json()["operations"]["called"], 1);
+    // The edited program must not resume from the old results.
+    install("solution.py");
+    place.run_line(&minimal).exits(0);
+    place.run_line(sweep).exits(0);
+}

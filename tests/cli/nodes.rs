@@ -1,0 +1,203 @@
+//! `--bin`, with a node written in Rust.
+
+use rehearsal::scenarios::library::PROGRAMS;
+use serde_json::Value;
+
+use crate::support::{Place, Said, behind, example, words};
+
+const SHORT_LIMIT: &str = "--set maelstrom.step_limit=500ms";
+
+/// Runs a command line that contains `--bin` already.
+fn rerun(place: &Place, bug: &str, line: &str) -> Said {
+    let mut workloads = PROGRAMS.iter().map(|one| one.name.trim_start_matches("maelstrom/"));
+    let workload = workloads.find(|name| line.contains(name)).unwrap_or_default();
+    let mut command = place.command(&[]);
+    command.args(words(line.trim_start_matches("rehearsal ")));
+    Said::of(&command.env("NODE_BUG", bug).env("NODE_WORKLOAD", workload).output().unwrap())
+}
+
+fn run(place: &Place, bug: &str, line: &str) -> Said {
+    rerun(place, bug, &format!("{line} --bin '{}'", example("test-node").display()))
+}
+
+#[track_caller]
+fn violates(bug: &str, workload: &str, property: &str, text: &str) -> Value {
+    let said = run(&Place::new(), bug, &format!("run maelstrom/{workload} --no-trace --json"));
+    let violation = said.exits(1).json()["violations"][0].take();
+    assert_eq!(violation["property"], property, "{violation}");
+    assert!(violation["message"].as_str().unwrap().contains(text), "{violation}");
+    violation
+}
+
+#[test]
+fn a_correct_node_passes_every_workload() {
+    assert_eq!(PROGRAMS.len(), 10);
+    for name in PROGRAMS.iter().map(|one| one.name) {
+        // The node is not available during partitions.
+        let faults = if name.ends_with("unique-ids") { " --set fault=[]" } else { "" };
+        let line = format!("run {name} --no-trace{faults}");
+        assert_eq!(run(&Place::new(), "", &line).exits(0).err, "");
+    }
+}
+
+#[test]
+fn the_starter_runs_with_a_program() {
+    let place = Place::new();
+    assert!(place.run_line("new maelstrom --out lin-kv.toml").exits(0).out.contains("--bin"));
+    let line = "run lin-kv.toml --no-trace --set fault=[] --set duration=2s";
+    assert_eq!(run(&place, "", line).exits(0).err, "");
+    run(&place, "unreplicated", line).exits(1);
+}
+
+#[test]
+fn every_workload_rejects_a_wrong_node() {
+    violates("unreplicated", "lin-kv", "linearizable", "");
+    for (bug, workload, text) in [
+        ("garbles", "echo", "the echo of \"Please echo 1\" was"),
+        ("unreplicated", "unique-ids", "was issued 3 times"),
+        ("unreplicated", "broadcast", "did not converge"),
+        ("unreplicated", "g-set", "did not converge"),
+        ("unreplicated", "g-counter", "lower bound"),
+        ("unreplicated", "pn-counter", "did not converge"),
+        ("unreplicated", "kafka", "inconsistent-offsets"),
+        ("rewinds", "kafka", "started at 0"),
+        ("overcommits", "kafka", "continues at 1000"),
+        ("dirty", "txn-rw-register", "G1b"),
+        ("unreplicated", "txn-list-append", "incompatible-order"),
+    ] {
+        violates(bug, workload, "valid_history", text);
+    }
+}
+
+#[test]
+fn a_run_without_evidence_is_inconclusive() {
+    let place = Place::new();
+    let said = run(&place, "read-only", "run maelstrom/lin-kv --no-trace").exits(3);
+    assert!(said.out.contains("all requests of one type failed"), "{}", said.out);
+    let said =
+        run(&place, "", r#"run maelstrom/g-set --set 'fault=[{at="7s",crash="n2"}]'"#).exits(3);
+    assert!(said.out.contains("did not answer the final read"), "{}", said.out);
+}
+
+#[test]
+fn only_stored_state_survives_a_crash() {
+    let crash =
+        r#"unique-ids --set expect=[] --set 'fault=[{at="2s",crash="n1",restart_after="1s"}]'"#;
+    run(&Place::new(), "", &format!("run maelstrom/{crash}")).exits(0);
+    violates("volatile", crash, "valid_history", "was issued twice");
+}
+
+#[test]
+fn a_misbehaving_process_is_reported_with_its_stderr() {
+    for (bug, property, text) in [
+        ("exits", "node_alive", "n1 exited with code 7"),
+        ("spins", "node_responsive", "n1 hung"),
+        ("blocks", "node_responsive", "n1 hung"),
+        ("floods", "node_protocol", "over 16 MiB"),
+        ("logs", "node_protocol", "(logs belong on stderr): hello"),
+        ("misroutes", "node_protocol", "unknown node `n9`"),
+        ("omits", "node_protocol", "without a value in `echo`"),
+    ] {
+        let workload =
+            if property == "node_responsive" { &format!("echo {SHORT_LIMIT}") } else { "echo" };
+        assert_eq!(
+            violates(bug, workload, property, text)["explanation"]["details"][0],
+            "stderr: last words"
+        );
+    }
+    violates("silent", "echo", "node_responsive", "printed nothing");
+    violates("", "echo --set maelstrom.max_events=9", "node_protocol", "past 9 steps");
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn no_process_outlives_a_hang_or_a_killed_simulator() {
+    use std::io::{BufRead, BufReader};
+    use std::process::Stdio;
+
+    for is_killed in [false, true] {
+        let place = Place::new();
+        let mut command =
+            place.command(&["run", "maelstrom/echo", "--set", "maelstrom.log_stderr=true"]);
+        command
+            .args(words(SHORT_LIMIT))
+            .arg("--bin")
+            .arg(example("test-node"))
+            .env("NODE_BUG", "forks");
+        let mut child = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
+        let line = BufReader::new(child.stderr.take().unwrap()).lines().nth(1).unwrap().unwrap();
+        if is_killed {
+            child.kill().unwrap();
+        }
+        child.wait().unwrap();
+        for pid in behind("n0: pids", &line).split(' ') {
+            let has_ended = (0..6000).any(|_| {
+                std::thread::sleep(std::time::Duration::from_millis(10));
+                std::fs::read_link(format!("/proc/{pid}/exe")).is_err()
+            });
+            assert!(has_ended, "{pid} is still running");
+        }
+    }
+}
+
+#[test]
+fn runs_repeat_unless_the_program_differs() {
+    let place = Place::new();
+    let digest = |seed| {
+        run(&place, "", &format!("run maelstrom/echo --json --seed {seed}")).json()["digest"].take()
+    };
+    assert_eq!(digest(1), digest(1));
+    assert_ne!(digest(1), digest(2));
+    assert!(
+        run(&place, "garbles", "run maelstrom/echo --twice")
+            .out
+            .contains("violated: deterministic")
+    );
+}
+
+#[test]
+fn a_real_time_run_is_marked_and_not_repeated() {
+    let (place, scenario) = (Place::new(), "maelstrom/echo --set duration=500ms");
+    let out = run(&place, "real-time", &format!("sweep {scenario} --seeds 0")).out;
+    assert!(out.contains("not repeatable") && out.contains("0 seeds run twice"), "{out}");
+    for command in ["shrink", "explore", "run --twice"] {
+        let err = run(&place, "real-time", &format!("{command} maelstrom/echo")).exits(2).err;
+        assert!(err.contains("does not use the lockstep extension"), "{err}");
+    }
+}
+
+#[test]
+fn printed_commands_name_the_program() {
+    let (place, bug) = (Place::new(), "unreplicated");
+    for (command, label) in [
+        ("sweep --seeds 0", "minimal:"),
+        ("shrink --runs 5", "minimal:"),
+        ("explore", "reproduce:"),
+    ] {
+        let out = run(&place, bug, &format!("{command} maelstrom/g-set")).exits(1).out;
+        assert!(rerun(&place, bug, behind(label, &out)).exits(1).out.contains("did not converge"));
+        assert_ne!(rerun(&place, "", behind(label, &out)).code, Some(1));
+    }
+    assert!(run(&place, "", "trace maelstrom/echo").exits(0).out.contains("Please echo 1"));
+    place.run_line("replay results/latest").exits(0);
+}
+
+#[test]
+fn only_the_command_line_names_a_program() {
+    let place = Place::new();
+    run(&place, "", "sweep maelstrom/echo --seeds 0..2 --shard 1/1 --out shard").exits(0);
+    run(&place, "", "merge shard").exits(0);
+    run(&place, "", "run ping.toml").exits(2);
+    for (line, text) in [
+        ("run maelstrom/echo", "add --bin PROGRAM"),
+        ("merge shard", "add --bin PROGRAM"),
+        ("run maelstrom/echo --set maelstrom.bin=x", "unknown key"),
+        ("run maelstrom/echo --bin missing", "cannot run missing"),
+        ("run maelstrom/echo --bin shard", "not a file"),
+        ("run maelstrom/echo --set cluster.servers=101", "at most 100"),
+        ("run maelstrom/echo --set maelstrom.workload=txn-list-append", "isolation level"),
+    ] {
+        let err = place.run_line(line).exits(2).err;
+        assert!(err.contains(text), "{err}");
+    }
+}
