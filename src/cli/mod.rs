@@ -7,12 +7,15 @@ mod bin;
 mod check;
 mod compare;
 mod completions;
+mod exercise;
 mod explore;
 mod export;
 mod gallery;
+mod grade;
 mod hunt;
 mod idle;
 mod interrupt;
+mod junit;
 mod latest;
 mod list;
 mod man;
@@ -106,6 +109,10 @@ enum Command {
     Validate(validate::Args),
     /// Generate a static website of demonstration scenarios
     Gallery(gallery::Args),
+    /// List the bundled exercises, or write the handout of one
+    Exercise(exercise::Args),
+    /// Grade one submission to an exercise, or a folder of submissions
+    Grade(grade::Args),
     /// Check recorded histories for linearizability, serializability and other guarantees
     Check(check::Args),
     /// Run a step-by-step script and compare its output with the expected output
@@ -201,6 +208,8 @@ fn dispatch(catalog: &[Entry], command: &Command, before_run: BeforeRun) -> Resu
         Command::Hunt(args) => hunt::main(catalog, args),
         Command::Validate(args) => validate::main(catalog, args),
         Command::Gallery(args) => gallery::main(catalog, args),
+        Command::Exercise(args) => exercise::main(catalog, args),
+        Command::Grade(args) => grade::main(catalog, args),
         Command::Check(args) => check::main(args),
         Command::Script(args) => script::main(catalog, args),
         Command::Trace(args) => trace::main(catalog, args),

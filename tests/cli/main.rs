@@ -17,6 +17,7 @@ mod export;
 mod failures;
 mod flags;
 mod gallery;
+mod grade;
 mod hunt;
 mod input_files;
 #[cfg(unix)]

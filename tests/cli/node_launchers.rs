@@ -59,17 +59,17 @@ fn threads_run_in_real_time_and_exceptions_are_shown() {
 fn broadcast_fails_without_retries_and_passes_with_them() {
     let place = Place::new();
     let install = |file: &str| {
-        let source = repository().join("examples/labs/broadcast").join(file);
+        let source = repository().join(file);
         place.write("node", std::fs::read(source).unwrap());
     };
     let sweep = "sweep maelstrom/broadcast --bin node --seeds 0..20 --failures 1 --resume";
-    install("starter.py");
+    install("scenarios/exercises/broadcast_starter.py");
     let out = place.run_line(sweep).exits(1).out;
     assert!(out.contains("20 failed"), "{out}");
     let minimal = behind("minimal:", &out).replacen("rehearsal run", "run --json", 1);
     assert_eq!(place.run_line(&minimal).exits(1).json()["operations"]["called"], 1);
     // The edited program must not resume from the old results.
-    install("solution.py");
+    install("examples/labs/broadcast.py");
     place.run_line(&minimal).exits(0);
     place.run_line(sweep).exits(0);
 }

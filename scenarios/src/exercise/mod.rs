@@ -72,7 +72,13 @@ const FILES: &[(&str, &str)] = bundled![
     "load-balancing.toml",
     "checkpoint-recovery.toml",
     "kafka.toml",
-    "quorums.toml"
+    "quorums.toml",
+    "broadcast-lab.toml",
+    "broadcast_starter.py",
+    "register-lab.toml",
+    "register_starter.py",
+    "raft-lab.toml",
+    "raft_starter.py"
 ];
 
 /// The names of the bundled exercises.

@@ -29,6 +29,8 @@ pub(crate) enum Kind {
     HuntTable,
     HuntData,
     Manual,
+    GradeTable,
+    Gradescope,
     /// A starter scenario. It is meant to be edited, so it is never replaced.
     Starter,
     /// UTF-8 text in which only marked sections are rewritten.
@@ -53,6 +55,7 @@ impl Kind {
             Kind::HuntTable,
             Kind::HuntData,
             Kind::Manual,
+            Kind::Gradescope,
         ];
         recognizable.into_iter().find(|kind| kind.matches(prefix))
     }
@@ -88,6 +91,7 @@ impl Kind {
             Kind::Summary => "a result summary",
             Kind::Sweep => "a sweep summary",
             Kind::HuntTable | Kind::HuntData => "a hunt report",
+            Kind::GradeTable | Kind::Gradescope => "a grade report",
             Kind::Manual => "a manual page",
             Kind::Starter => return "the file already exists".to_owned(),
             Kind::Document => {
@@ -108,10 +112,11 @@ impl Kind {
             Kind::JUnit => text
                 .lines()
                 .nth(1)
-                .is_some_and(|root| root.starts_with(r#"<testsuites name="rehearsal sweep""#)),
+                .is_some_and(|root| root.starts_with(r#"<testsuites name="rehearsal "#)),
             Kind::Trace => is_trace(text),
             Kind::Counterexample => {
                 (text.starts_with("# A counterexample: ") && text.contains(" is violated\""))
+                    || text.starts_with("# The graded run, with seed ")
                     || (text.starts_with("# The smallest ")
                         && first_line.ends_with(" was interrupted."))
             }
@@ -134,6 +139,11 @@ impl Kind {
                     |line: &str| line.starts_with(".TH ") && line.contains(" \"rehearsal ");
                 text.starts_with(".ie ") && text.lines().any(is_title)
             }
+            Kind::GradeTable => {
+                first_line.starts_with("student,")
+                    && first_line.ends_with(",score,max_score,verdict")
+            }
+            Kind::Gradescope => text.starts_with(r#"{"extra_data":{"grader":"rehearsal""#),
             Kind::Starter | Kind::Document => false,
         }
     }

@@ -81,7 +81,7 @@ pub(super) fn main(job: &Job<'_>) -> Result<Exit, Failure> {
         json: serde_json::to_string(&output).expect("a summary is plain data"),
         text: (!args.output.json).then(|| text(&output, &summaries, points.len())),
     };
-    let junit = junit::save(args.output.junit.as_deref(), &suites);
+    let junit = junit::save(args.output.junit.as_deref(), "sweep", &suites);
     page.publish(&shelf, "matrix", &key.to_string()[..8], &args.output.export).and(junit)?;
     Ok(run::exit(output.verdict))
 }

@@ -123,8 +123,8 @@ fn run_job(job: &Job<'_>) -> Result<Exit, Failure> {
     let shelf = Shelf::below(&args.output.out, &loaded.name)?;
     let mut finished = execute(job, loaded, &shelf, old.as_ref())?;
     let suite = (loaded.plan.scenario.clone(), std::mem::take(&mut finished.test_cases));
-    let written =
-        junit::save(args.output.junit.as_deref(), &[suite]).and_then(|()| finished.store());
+    let written = junit::save(args.output.junit.as_deref(), "sweep", &[suite])
+        .and_then(|()| finished.store());
     // Print the results even if they could not be stored.
     say::out(&if args.output.json { finished.json() } else { finished.text(written.is_ok())? })?;
     written?;
@@ -138,7 +138,7 @@ fn run_job(job: &Job<'_>) -> Result<Exit, Failure> {
 fn empty_shard(job: &Job<'_>, shard: Shard) -> Result<Exit, Failure> {
     let (args, loaded) = (job.args, &job.variants.points[0]);
     open(job, loaded, &Shelf::below(&args.output.out, &loaded.name)?)?;
-    junit::save(args.output.junit.as_deref(), &[])?;
+    junit::save(args.output.junit.as_deref(), "sweep", &[])?;
     let object = serde_json::json!({
         "scenario": loaded.plan.scenario,
         "seeds": [args.seeds.end, args.seeds.end],

@@ -1,0 +1,112 @@
+//! `rehearsal exercise`: lists the bundled exercises, or writes one student's handout.
+
+use std::path::PathBuf;
+
+use rehearsal_experiments::{table, text};
+use rehearsal_scenarios::exercise::{self, Exercise, Kind, Task};
+use rehearsal_sim::catalog::Entry;
+
+use super::grade::{ANSWERS, load, student_of};
+use super::results::{probe_output, shown};
+use super::{Exit, Failure, options, overwrite, say, shrink};
+
+/// Arguments of `exercise`.
+#[derive(clap::Args, Debug)]
+pub(crate) struct Args {
+    /// A bundled exercise or an exercise file [default: list the bundled exercises]
+    #[arg(value_hint = clap::ValueHint::FilePath)]
+    exercise: Option<String>,
+    /// The student's id, which selects the seeds [default: the name of the output folder]
+    #[arg(long, value_name = "ID", requires = "exercise")]
+    student: Option<String>,
+    /// Output folder; never overwrites a file [default: the student's id, or the exercise's name]
+    #[arg(long, value_name = "DIR", requires = "exercise")]
+    out: Option<PathBuf>,
+}
+
+pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
+    let Some(source) = &args.exercise else {
+        let runnable = exercise::names().filter_map(|name| Exercise::load(name, catalog).ok());
+        let mut rows = vec![vec!["exercise".to_owned(), "title".to_owned()]];
+        rows.extend(runnable.map(|one| vec![one.name, one.title]));
+        say::out(&table::table(&[true, true], &rows))?;
+        return Ok(Exit::Held);
+    };
+    let exercise = load(source, catalog)?;
+    let folder =
+        args.out.clone().unwrap_or_else(|| args.student.as_ref().unwrap_or(&exercise.name).into());
+    let student = args.student.clone().unwrap_or_else(|| student_of(&folder));
+    let mut sheet = comment(&format!("{}\nStudent: {student}", exercise.title));
+    let mut files = Vec::from_iter(exercise.starter.clone());
+    for task in &exercise.tasks {
+        sheet += &format!("\n{}", question(task));
+        let scenario = match task.scenario.swarm {
+            // One generated schedule would be too few to test a program with.
+            Some(_) if matches!(task.kind, Kind::Program) => task.text(),
+            _ => task.scenario.spelled_out(task.seeds(&student, "").start)?,
+        };
+        files.push((format!("scenarios/{}.toml", task.id), scenario));
+    }
+    files.push((ANSWERS.to_owned(), sheet));
+    for (name, _) in files.iter().filter(|(name, _)| folder.join(name).exists()) {
+        probe_output(&folder.join(name), overwrite::Kind::Starter)?;
+    }
+    files.iter().try_for_each(|(name, text)| shrink::put(&folder.join(name), text))?;
+    let mut command = format!(
+        "{} grade {} {}",
+        options::program(),
+        text::quote(source),
+        text::path_argument(&folder.to_string_lossy())
+    );
+    if student != student_of(&folder) {
+        command += &format!(" --student={}", text::quote(&student));
+    }
+    say::out(&format!(
+        "the tasks are in {}\ncheck your work with: {command}\n",
+        shown(&folder.join(ANSWERS))
+    ))?;
+    Ok(Exit::Held)
+}
+
+/// A task's part of the answer sheet.
+fn question(task: &Task) -> String {
+    let id = &task.id;
+    let form = match &task.kind {
+        Kind::Predict(measure, tolerance) => {
+            let (what, blank) = match measure.as_str() {
+                "leader" => ("a node's name, or \"none\"", "\"...\""),
+                "verdict" => ("\"pass\" or \"fail\"", "\"...\""),
+                name if exercise::is_duration(name) => ("a duration", "\"...ms\""),
+                _ => ("a number", "..."),
+            };
+            let within = if *tolerance > 0.0 {
+                format!(", within {}%", (tolerance * 1e6).round() / 1e4)
+            } else {
+                String::new()
+            };
+            format!("Before you run the scenario, answer with {what}{within}:\n{id} = {blank}")
+        }
+        Kind::Break { property, faults, max_faults } => format!(
+            "Violate `{property}` with at most {} ({}):\n{id} = [{{ at = \"...ms\", {} = ... }}]",
+            text::counted(*max_faults as u64, "fault"),
+            faults.join(", "),
+            faults[0]
+        ),
+        Kind::Tune(settings) => {
+            let lines: String = settings
+                .iter()
+                .map(|(key, allowed)| format!("\n{id}.{key:?} = ...   # {allowed}"))
+                .collect();
+            format!("Make the expectations hold on every seed:{lines}")
+        }
+        Kind::Program => {
+            "Your answer is the program `node` in this folder, with any extension.".to_owned()
+        }
+    };
+    let points = text::counted(task.points.into(), "point");
+    comment(&format!("--- {id} ({points}): scenarios/{id}.toml\n{}\n{form}", task.question.trim()))
+}
+
+fn comment(text: &str) -> String {
+    text.lines().map(|line| format!("# {}\n", say::clean(line))).collect()
+}

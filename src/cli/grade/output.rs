@@ -1,0 +1,219 @@
+//! Grades as text, JSON, CSV, JUnit and Gradescope results.
+
+use std::path::{Path, PathBuf};
+
+use rehearsal_experiments::grade::Grade;
+use rehearsal_experiments::{table, text};
+use rehearsal_scenarios::exercise::{Exercise, Kind, Task};
+use rehearsal_sim::record::Judgement;
+use serde_json::{Value, json};
+
+use super::submissions::Submission;
+use crate::cli::junit::{Case, Found};
+use crate::cli::results::{run_line, shown};
+use crate::cli::{Failure, overwrite, say, shrink};
+
+/// One student's grades, in the order of the tasks.
+pub(super) struct Sheet<'a> {
+    pub(super) exercise: &'a Exercise,
+    pub(super) submission: &'a Submission,
+    pub(super) grades: Vec<Grade>,
+    /// The parent of the student's feedback folder.
+    pub(super) out: &'a Path,
+}
+
+/// An inconclusive grade outranks a failure, because it needs the teacher's attention.
+pub(super) fn worst(verdicts: impl Iterator<Item = Judgement>) -> Judgement {
+    verdicts
+        .max_by_key(|verdict| (*verdict == Judgement::Inconclusive, *verdict == Judgement::Fail))
+        .unwrap_or(Judgement::Inconclusive)
+}
+
+fn word(verdict: Judgement) -> &'static str {
+    match verdict {
+        Judgement::Pass => "pass",
+        Judgement::Fail => "fail",
+        Judgement::Inconclusive => "inconclusive",
+    }
+}
+
+fn score((task, grade): (&Task, &Grade)) -> u64 {
+    if grade.verdict == Judgement::Pass { task.points.into() } else { 0 }
+}
+
+fn feedback(task: &Task, grade: &Grade) -> String {
+    let text = grade.feedback.trim_end();
+    match (&task.hint, grade.verdict) {
+        (Some(hint), Judgement::Fail) => format!("{text}\nhint: {hint}"),
+        (_, Judgement::Inconclusive) => format!("could not be graded: {text}"),
+        _ => text.to_owned(),
+    }
+}
+
+/// The feedback with its counterexample, for readers who have no access to the feedback folder.
+fn full_feedback(task: &Task, grade: &Grade) -> String {
+    format!("{}\n\n{}", feedback(task, grade), grade.counterexample.as_deref().unwrap_or_default())
+        .trim_end()
+        .to_owned()
+}
+
+impl Sheet<'_> {
+    fn tasks(&self) -> impl Iterator<Item = (&Task, &Grade)> {
+        self.exercise.tasks.iter().zip(&self.grades)
+    }
+
+    pub(super) fn verdict(&self) -> Judgement {
+        worst(self.grades.iter().map(|grade| grade.verdict))
+    }
+
+    /// The score and its maximum.
+    fn total(&self) -> [u64; 2] {
+        [self.tasks().map(score).sum(), self.tasks().map(|(task, _)| u64::from(task.points)).sum()]
+    }
+
+    fn counterexample(&self, task: &Task) -> PathBuf {
+        self.out.join(&self.submission.student).join(format!("{}.toml", task.id))
+    }
+
+    /// Writes the feedback folder, and removes counterexamples that no longer apply.
+    pub(super) fn save(&self) -> Result<(), Failure> {
+        for (task, grade) in self.tasks() {
+            let file = self.counterexample(task);
+            if let Some(text) = &grade.counterexample {
+                shrink::put(&file, text)?;
+            } else if overwrite::Kind::Counterexample.may_replace(&file).unwrap_or(false) {
+                let _ = std::fs::remove_file(file);
+            }
+        }
+        shrink::put(
+            &self.out.join(&self.submission.student).join("results.json"),
+            &self.gradescope(),
+        )
+    }
+
+    pub(super) fn gradescope(&self) -> String {
+        let test = |(task, grade): (&Task, &Grade)| {
+            let status = if grade.verdict == Judgement::Pass { "passed" } else { "failed" };
+            // The feedback on a prediction contains the answer.
+            let visibility =
+                if matches!(task.kind, Kind::Predict(..)) { "after_published" } else { "visible" };
+            json!({
+                "name": task.id, "score": score((task, grade)), "max_score": task.points, "status": status,
+                "output": full_feedback(task, grade), "output_format": "text", "visibility": visibility,
+            })
+        };
+        let tests: Value = self.tasks().map(test).collect();
+        let extra = json!({ "grader": "rehearsal", "student": self.submission.student });
+        format!("{}\n", json!({ "extra_data": extra, "score": self.total()[0], "tests": tests }))
+    }
+
+    pub(super) fn junit(&self) -> (String, Vec<Case>) {
+        let case = |(task, grade): (&Task, &Grade)| {
+            let found = (grade.verdict != Judgement::Pass).then(|| Found {
+                is_failure: grade.verdict == Judgement::Fail,
+                kind: word(grade.verdict).to_owned(),
+                message: grade.feedback.lines().next().unwrap_or_default().to_owned(),
+                text: full_feedback(task, grade),
+            });
+            Case { seed: 0, name: task.id.clone(), found }
+        };
+        (self.submission.student.clone(), self.tasks().map(case).collect())
+    }
+
+    fn text(&self) -> String {
+        let mut out = String::new();
+        for (task, grade) in self.tasks() {
+            out += &format!(
+                "{}  {}  {}/{}\n",
+                word(grade.verdict).to_uppercase(),
+                task.id,
+                score((task, grade)),
+                task.points
+            );
+            out.extend(
+                feedback(task, grade).lines().map(|line| format!("      {}\n", say::clean(line))),
+            );
+            if grade.counterexample.is_some() {
+                let program =
+                    self.submission.program().ok().filter(|_| matches!(task.kind, Kind::Program));
+                let bin = program
+                    .map(|path| format!(" --bin {}", text::path_argument(&path.to_string_lossy())));
+                out += &format!(
+                    "      reproduce: {}{}\n",
+                    run_line(&self.counterexample(task)),
+                    bin.unwrap_or_default()
+                );
+            }
+        }
+        let [score, max] = self.total();
+        out + &format!("\n{}: {score}/{max} points\n", say::clean(&self.submission.student))
+    }
+}
+
+/// The headings, then one row per student. An inconclusive task has no score.
+fn rows(sheets: &[Sheet<'_>]) -> Vec<Vec<String>> {
+    let ids = sheets[0].tasks().map(|(task, _)| task.id.as_str());
+    let mut rows = vec![
+        ["student"]
+            .into_iter()
+            .chain(ids)
+            .chain(["score", "max_score", "verdict"])
+            .map(String::from)
+            .collect(),
+    ];
+    for sheet in sheets {
+        let mut row = vec![say::clean(&sheet.submission.student)];
+        row.extend(sheet.tasks().map(|one| {
+            if one.1.verdict == Judgement::Inconclusive {
+                String::new()
+            } else {
+                score(one).to_string()
+            }
+        }));
+        row.extend(sheet.total().map(|points| points.to_string()));
+        row.push(word(sheet.verdict()).to_owned());
+        rows.push(row);
+    }
+    rows
+}
+
+pub(super) fn csv(sheets: &[Sheet<'_>]) -> String {
+    let mut rows = rows(sheets);
+    let headings = rows.remove(0);
+    rehearsal_reports::export::csv(&headings.iter().map(String::as_str).collect::<Vec<_>>(), rows)
+}
+
+pub(super) fn text(sheets: &[Sheet<'_>]) -> String {
+    if let [only] = sheets {
+        return only.text();
+    }
+    let rows = rows(sheets);
+    let left: Vec<bool> = (0..rows[0].len()).map(|column| column == 0).collect();
+    format!(
+        "{}\nfeedback and counterexamples: {}\n",
+        table::table(&left, &rows),
+        shown(sheets[0].out)
+    )
+}
+
+pub(super) fn json(sheets: &[Sheet<'_>]) -> String {
+    let student = |sheet: &Sheet<'_>| {
+        let task = |(task, grade): (&Task, &Grade)| {
+            let file = grade
+                .counterexample
+                .as_ref()
+                .map(|_| sheet.counterexample(task).display().to_string());
+            json!({
+                "id": task.id, "verdict": grade.verdict, "score": score((task, grade)), "max_score": task.points,
+                "feedback": feedback(task, grade), "counterexample": file,
+            })
+        };
+        let ([score, max], tasks) = (sheet.total(), sheet.tasks().map(task).collect::<Value>());
+        json!({
+            "student": sheet.submission.student, "verdict": sheet.verdict(), "score": score, "max_score": max,
+            "tasks": tasks,
+        })
+    };
+    let students: Value = sheets.iter().map(student).collect();
+    format!("{}\n", json!({ "exercise": sheets[0].exercise.name, "students": students }))
+}

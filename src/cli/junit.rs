@@ -1,0 +1,155 @@
+//! Writes JUnit XML. The output has no times or ids, so it is the same on every machine.
+
+use std::borrow::Cow;
+use std::io;
+use std::path::Path;
+
+use quick_xml::events::{BytesDecl, BytesText, Event};
+use quick_xml::{ElementWriter, Writer};
+
+use super::{Failure, results};
+
+/// The name and test cases of a suite.
+type Suite = (String, Vec<Case>);
+
+/// Writes the document, if a file was requested.
+pub(super) fn save(file: Option<&Path>, subcommand: &str, suites: &[Suite]) -> Result<(), Failure> {
+    let Some(file) = file else { return Ok(()) };
+    results::put_file(file, write(subcommand, suites).expect("writing to a Vec cannot fail"))
+}
+
+/// One test case.
+pub(super) struct Case {
+    pub(super) seed: u64,
+    pub(super) name: String,
+    pub(super) found: Option<Found>,
+}
+
+/// Why a case did not pass.
+pub(super) struct Found {
+    /// A failure, or else an error: an inconclusive result.
+    pub(super) is_failure: bool,
+    pub(super) kind: String,
+    pub(super) message: String,
+    pub(super) text: String,
+}
+
+/// An element with the totals of these suites.
+fn counted<'w>(
+    element: ElementWriter<'w, Vec<u8>>,
+    suites: &[Suite],
+) -> ElementWriter<'w, Vec<u8>> {
+    let cases = || suites.iter().flat_map(|(_, cases)| cases);
+    let count = |is_failure: bool| {
+        let found = cases().filter_map(|case| case.found.as_ref());
+        found.filter(|found| found.is_failure == is_failure).count().to_string()
+    };
+    let (tests, failures, errors) = (cases().count().to_string(), count(true), count(false));
+    element.with_attributes([("tests", &*tests), ("failures", &*failures), ("errors", &*errors)])
+}
+
+fn write(subcommand: &str, suites: &[Suite]) -> io::Result<Vec<u8>> {
+    let mut writer = Writer::new_with_indent(Vec::new(), b' ', 2);
+    writer.write_event(Event::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
+    let root = writer
+        .create_element("testsuites")
+        .with_attribute(("name", &*format!("rehearsal {subcommand}")));
+    counted(root, suites).write_inner_content(|writer| {
+        for suite @ (name, cases) in suites {
+            let name = plain(name);
+            let element = writer.create_element("testsuite").with_attribute(("name", &*name));
+            counted(element, std::slice::from_ref(suite)).write_inner_content(|writer| {
+                cases.iter().try_for_each(|case| write_case(writer, &name, case))
+            })?;
+        }
+        Ok(())
+    })?;
+    let mut bytes = writer.into_inner();
+    bytes.push(b'\n');
+    Ok(bytes)
+}
+
+fn write_case(writer: &mut Writer<Vec<u8>>, scenario: &str, case: &Case) -> io::Result<()> {
+    let name = plain(&case.name);
+    let names = [("classname", scenario), ("name", &*name)];
+    let element = writer.create_element("testcase").with_attributes(names);
+    let Some(found) = &case.found else {
+        element.write_empty()?;
+        return Ok(());
+    };
+    element.write_inner_content(|writer| {
+        let (kind, message) = (plain(&found.kind), plain(&found.message));
+        let name = if found.is_failure { "failure" } else { "error" };
+        let element = writer.create_element(name).with_attribute(("type", &*kind));
+        let text = plain(&found.text);
+        let element = element.with_attribute(("message", &*message));
+        element.write_text_content(BytesText::new(&text))?;
+        Ok(())
+    })?;
+    Ok(())
+}
+
+/// Text that XML can carry: controls, and the two characters that are none, are shown as escapes.
+fn plain(text: &str) -> Cow<'_, str> {
+    let odd = |c: char| {
+        (c.is_control() && c != '\n' && c != '\t') || matches!(c, '\u{fffe}' | '\u{ffff}')
+    };
+    if !text.contains(odd) {
+        return Cow::Borrowed(text);
+    }
+    let mut safe = String::with_capacity(text.len());
+    for letter in text.chars() {
+        if odd(letter) { safe.extend(letter.escape_unicode()) } else { safe.push(letter) }
+    }
+    Cow::Owned(safe)
+}
+
+#[cfg(test)]
+mod tests {
+    use quick_xml::Reader;
+
+    use super::*;
+
+    /// Every name and text that a parser finds.
+    fn parsed(bytes: &[u8]) -> Vec<String> {
+        let mut reader = Reader::from_reader(bytes);
+        reader.config_mut().trim_text(true);
+        let (mut found, mut buffer) = (Vec::new(), Vec::new());
+        loop {
+            match reader.read_event_into(&mut buffer).expect("it is well-formed") {
+                Event::Eof => return found,
+                Event::Start(tag) | Event::Empty(tag) => {
+                    found.push(tag.name().as_ref().to_owned());
+                    for attribute in tag.attributes() {
+                        let attribute = attribute.expect("an attribute");
+                        let text = quick_xml::escape::unescape(&attribute.value).unwrap();
+                        found.push(text.into_owned());
+                    }
+                }
+                _ => {}
+            }
+            buffer.clear();
+        }
+    }
+
+    #[test]
+    fn whatever_a_message_holds_the_document_is_well_formed() {
+        let nasty = "a < b && c > \"d\" 'e' ]]> \u{1b}[31m \u{0} \u{ffff} ü\r\nnext";
+        let found = Found {
+            is_failure: true,
+            kind: nasty.to_owned(),
+            message: nasty.to_owned(),
+            text: nasty.to_owned(),
+        };
+        let case = Case { seed: 7, name: nasty.to_owned(), found: Some(found) };
+        let pass = Case { seed: 8, name: "seed 8".to_owned(), found: None };
+        let bytes = write("sweep", &[(nasty.to_owned(), vec![case, pass])]).unwrap();
+        let text = std::str::from_utf8(&bytes).unwrap();
+        let allowed = |c: char| matches!(c, '\n' | '\t') || (!c.is_control() && c != '\u{ffff}');
+        assert!(text.chars().all(allowed), "{text}");
+        let found = parsed(&bytes);
+        let message = found.iter().find(|text| text.contains("a < b && c > \"d\" 'e' ]]>"));
+        assert!(message.is_some_and(|text| text.contains("\\u{1b}[31m")), "{found:#?}");
+        assert_eq!(found.iter().filter(|name| *name == "testcase").count(), 2);
+    }
+}
