@@ -39,6 +39,7 @@ const TOPICS: &[&str] = &[
     "services",
     "shared-set",
     "streams",
+    "transactions",
     "transfer",
     "work-queue",
 ];

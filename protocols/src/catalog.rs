@@ -30,6 +30,7 @@ static ENTRIES: [Entry; 27] = [
     storage::SHARED_SET,
     coordination::LOCK,
     coordination::BANK,
+    coordination::TRANSACTIONS,
     storage::COUNTER,
     coordination::CONTROLLER,
     balancing::KEY_PLACEMENT,

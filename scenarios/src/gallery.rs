@@ -17,6 +17,7 @@ pub const BUILT_IN: &str = concat!(
     include_str!("../gallery/pipeline.toml"),
     include_str!("../gallery/load-balancing.toml"),
     include_str!("../gallery/services.toml"),
+    include_str!("../gallery/transactions.toml"),
 );
 
 /// Demonstrations by topic.

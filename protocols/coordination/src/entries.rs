@@ -8,3 +8,5 @@ pub static LOCK: Entry = Entry::of::<crate::lock::Lock>();
 pub static BANK: Entry = Entry::of::<crate::bank::Bank>();
 /// The `controller` protocol.
 pub static CONTROLLER: Entry = Entry::of::<crate::controller::Controller>();
+/// The `transactions` protocol.
+pub static TRANSACTIONS: Entry = Entry::of::<crate::transactions::Transactions>();

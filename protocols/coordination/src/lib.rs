@@ -3,6 +3,8 @@
 pub mod bank;
 pub mod controller;
 pub mod lock;
+#[cfg(not(test))]
+mod transactions;
 
 // An entry instantiates the engine, which unit tests do not need.
 #[cfg(not(test))]

@@ -3,3 +3,4 @@
 mod bank;
 mod controller;
 mod lock;
+mod transactions;

@@ -1,0 +1,104 @@
+//! Tracks each participant's promises: checks them at a restart, and measures the time in doubt.
+
+use rehearsal_sim::assessment::Assessment;
+use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Monitor, Note};
+use rehearsal_sim::time::{SimTime, Span};
+
+use crate::transactions::message::Event;
+use crate::transactions::service::TxnId;
+
+#[derive(Clone, Copy, Default)]
+enum State {
+    #[default]
+    Unprepared,
+    InDoubt(SimTime),
+    Decided,
+    Acknowledged,
+}
+
+pub(super) struct Durability {
+    cluster: Cluster,
+    /// By participant, then by transaction.
+    states: Vec<Vec<State>>,
+    longest: Span,
+    now: SimTime,
+    last_blocked: SimTime,
+    examined: u64,
+}
+
+impl Durability {
+    pub(super) fn new(cluster: &Cluster) -> Durability {
+        Durability {
+            cluster: cluster.clone(),
+            states: vec![Vec::new(); cluster.voters],
+            longest: Span::ZERO,
+            now: SimTime::ZERO,
+            last_blocked: SimTime::ZERO,
+            examined: 0,
+        }
+    }
+}
+
+impl Monitor<Event> for Durability {
+    fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
+        self.now = note.at;
+        let Some(states) = self.states.get_mut(note.node.index()) else { return Ok(()) };
+        match note.event {
+            Event::VotedYes(id) => {
+                if let state @ State::Unprepared = id.entry(states) {
+                    *state = State::InDoubt(note.at);
+                }
+            }
+            Event::Decided(id, _) => {
+                if let State::InDoubt(since) = std::mem::replace(id.entry(states), State::Decided) {
+                    self.longest = self.longest.max(note.at.since(since));
+                }
+            }
+            Event::Acknowledged(id) => *id.entry(states) = State::Acknowledged,
+            Event::Blocked => self.last_blocked = note.at,
+            Event::Recovered { prepared, committed } => {
+                for (id, state) in (0..).map(TxnId).zip(&*states) {
+                    let (recovered, promise) = match state {
+                        State::InDoubt(_) => (prepared, "yes vote"),
+                        State::Acknowledged => (committed, "acknowledged commit"),
+                        _ => continue,
+                    };
+                    self.examined += 1;
+                    if recovered.binary_search(&id).is_err() {
+                        let name = self.cluster.name(note.node);
+                        let message = format!("{name} restarted without its {promise} for {id:?}");
+                        return Err(Breach { message, nodes: vec![note.node] });
+                    }
+                }
+                for id in prepared {
+                    if let state @ (State::Unprepared | State::Decided) = id.entry(states) {
+                        *state = State::InDoubt(note.at);
+                    }
+                }
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn examined(&self) -> Option<Evidence> {
+        Some(Evidence::new(self.examined, "recovered promises"))
+    }
+
+    fn finish(&mut self, run: &mut Assessment) -> Result<(), Breach> {
+        let (mut open, mut is_blocked) = (0, false);
+        for state in self.states.iter().flatten() {
+            if let State::InDoubt(since) = *state {
+                open += 1;
+                is_blocked |= since < self.last_blocked;
+                self.longest = self.longest.max(self.now.since(since));
+            }
+        }
+        run.set_metric("in_doubt_at_end", open);
+        run.set_metric("longest_in_doubt_ns", self.longest.0);
+        if is_blocked {
+            run.warn("participants were still in doubt at the end");
+        }
+        Ok(())
+    }
+}

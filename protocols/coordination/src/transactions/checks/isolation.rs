@@ -1,0 +1,81 @@
+//! Records the clients' history, and passes it to the list-append checker when the run ends.
+
+use rehearsal_sim::assessment::Assessment;
+use rehearsal_sim::check::Verdict;
+use rehearsal_sim::check::transactions::{Demand, Level, Micro, Transactions, list_append};
+use rehearsal_sim::history::CallId;
+use rehearsal_sim::invariant::{Breach, Evidence, Monitor, Note};
+use rehearsal_sim::service::Outcome;
+
+use crate::transactions::client::is_lost_read;
+use crate::transactions::config::Mode;
+use crate::transactions::message::{Decision, Event};
+
+#[derive(Default)]
+pub(super) struct Isolation {
+    history: Transactions,
+    /// By transaction.
+    calls: Vec<CallId>,
+    reads: u64,
+    is_saga: bool,
+}
+
+impl Monitor<Event> for Isolation {
+    fn kinds(&self) -> &'static [&'static str] {
+        &["Submitted", "Finished"]
+    }
+
+    fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
+        match note.event {
+            Event::Submitted(txn, mode) => {
+                self.is_saga = *mode == Mode::Saga;
+                // A client has many transactions open, so each counts as a session of its own.
+                *txn.id.entry(&mut self.calls) =
+                    self.history.call(txn.id.0, txn.accesses.clone(), note.at);
+            }
+            Event::Finished(id, (decision, results)) => {
+                let outcome = match decision {
+                    Decision::Abort => Outcome::Failed,
+                    Decision::Commit if results.iter().any(is_lost_read) => return Ok(()),
+                    Decision::Commit => {
+                        self.reads += results
+                            .iter()
+                            .filter(|one| matches!(one, Micro::ReadList { .. }))
+                            .count() as u64;
+                        Outcome::Ok(results.to_vec())
+                    }
+                };
+                self.history.end(*id.entry(&mut self.calls), outcome, note.at);
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn examined(&self) -> Option<Evidence> {
+        Some(Evidence::new(self.reads, "reads"))
+    }
+
+    fn finish(&mut self, run: &mut Assessment) -> Result<(), Breach> {
+        if self.reads == 0 {
+            return Ok(());
+        }
+        let demand = Demand { level: Level::StrictSerializable, has_real_time: true };
+        let result = list_append(&self.history, demand);
+        run.set_metric("isolation_anomalies", result.findings.len() as u64);
+        match result.verdict {
+            Verdict::Pass => {}
+            Verdict::Inconclusive(_) => {
+                run.unchecked(&["strict_serializable"], "the history is too large");
+            }
+            Verdict::Fail(_) if self.is_saga => {
+                run.warn("clients saw the intermediate states of sagas");
+                run.unchecked(&["strict_serializable"], "sagas are not isolated");
+            }
+            Verdict::Fail(explanation) => {
+                return Err(Breach { message: explanation.sentence, nodes: Vec::new() });
+            }
+        }
+        Ok(())
+    }
+}

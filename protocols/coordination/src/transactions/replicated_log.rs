@@ -1,0 +1,84 @@
+//! The decision log on Raft: a write-once key for each transaction.
+//!
+//! Only the leader that collected the votes proposes a commit. A later leader proposes an abort and
+//! reads the key. The first proposal in the log wins, so a deposed leader cannot contradict it.
+
+use rehearsal_protocols_common::kv::{KeyValue, Operation, Reply};
+use rehearsal_protocols_common::session::Session;
+use rehearsal_protocols_consensus::raft;
+use rehearsal_sim::effects::Effects;
+use rehearsal_sim::protocol::{Boot, Input, NodeId, Protocol, Standing, Survivor};
+
+use super::message::{Decision, Record};
+use super::service::TxnId;
+use super::{Fx, Role};
+
+type Raft = raft::Raft<KeyValue>;
+
+// The serial numbers of the requests in a transaction's session. A write stores its serial number.
+const COMMIT: u64 = 1;
+const ABORT: u64 = 2;
+const READ: u64 = 3;
+
+#[derive(Debug)]
+pub(super) struct ReplicatedLog(Box<Raft>);
+
+fn with_raft<R>(fx: &mut Fx<'_>, code: impl FnOnce(&mut Effects<'_, Raft>) -> R) -> R {
+    let role =
+        |role| if role == Role::Coordinator { raft::Role::Server } else { raft::Role::Client };
+    let config = raft::Config { check_quorum: true, ..raft::Config::default() };
+    fx.nest(&config, role, code).0
+}
+
+impl ReplicatedLog {
+    pub(super) fn new(disk: &[Survivor<Record>], fx: &mut Fx<'_>) -> ReplicatedLog {
+        let disk = Vec::from_iter(disk.iter().map(|record| match record {
+            Survivor::Intact(Record::Raft(record)) => Survivor::Intact(record.clone()),
+            Survivor::Torn => Survivor::Torn,
+            _ => Survivor::Damaged,
+        }));
+        let boot = Boot { role: raft::Role::Server, disk: &disk };
+        ReplicatedLog(Box::new(with_raft(fx, |fx| Raft::boot(boot, fx))))
+    }
+
+    pub(super) fn status(&self) -> Standing {
+        self.0.standing()
+    }
+
+    pub(super) fn step(&mut self, input: Input<Raft>, fx: &mut Fx<'_>) {
+        with_raft(fx, |fx| self.0.step(input, fx));
+    }
+
+    pub(super) fn propose(&mut self, id: TxnId, decision: Decision, fx: &mut Fx<'_>) {
+        let session = Session { client: fx.me(), incarnation: fx.incarnation(), slot: id.0 };
+        let key = id.0.into();
+        let serials: &[u64] = if decision == Decision::Commit { &[COMMIT] } else { &[ABORT, READ] };
+        for &serial in serials {
+            let operation = match serial {
+                READ => Operation::Get { key },
+                token => Operation::Cas { key, expected: None, token },
+            };
+            let body = raft::Message::Request { session, serial, operation };
+            self.step(Input::Message { from: fx.me(), body }, fx);
+        }
+    }
+
+    /// Handles a Raft message, and returns the decision if it answers a proposal.
+    pub(super) fn receive(
+        &mut self,
+        from: NodeId,
+        body: raft::Message<KeyValue>,
+        fx: &mut Fx<'_>,
+    ) -> Option<(TxnId, Decision)> {
+        let raft::Message::Response { session, serial, reply } = body else {
+            self.step(Input::Message { from, body }, fx);
+            return None;
+        };
+        let is_commit = match reply {
+            Reply::Value(value) => value.tokens() == [COMMIT],
+            _ if serial == COMMIT => reply == Reply::Done,
+            _ => return None,
+        };
+        Some((TxnId(session.slot), if is_commit { Decision::Commit } else { Decision::Abort }))
+    }
+}
