@@ -17,6 +17,7 @@ const TOPICS: &[&str] = &[
     "controller",
     "counter",
     "dataflow",
+    "disaster-recovery",
     "faults",
     "hashing",
     "heartbeat",

@@ -21,6 +21,7 @@ static ENTRIES: [Entry; 27] = [
     consensus::PAXOS,
     consensus::NAIVE_BROADCAST,
     storage::PRIMARY_BACKUP,
+    storage::DISASTER_RECOVERY,
     basics::PING,
     basics::CLOCK_SYNC,
     basics::TRANSFER,

@@ -18,6 +18,7 @@ pub const BUILT_IN: &str = concat!(
     include_str!("../gallery/load-balancing.toml"),
     include_str!("../gallery/services.toml"),
     include_str!("../gallery/transactions.toml"),
+    include_str!("../gallery/disaster-recovery.toml"),
 );
 
 /// Demonstrations by topic.

@@ -8,3 +8,5 @@ pub static PRIMARY_BACKUP: Entry = Entry::of::<crate::primary_backup::PrimaryBac
 pub static SHARED_SET: Entry = Entry::of::<crate::shared_set::SharedSet>();
 /// The `counter` protocol.
 pub static COUNTER: Entry = Entry::of::<crate::counter::Counter>();
+/// The `disaster-recovery` protocol.
+pub static DISASTER_RECOVERY: Entry = Entry::of::<crate::disaster_recovery::DisasterRecovery>();

@@ -6,4 +6,6 @@ pub mod shared_set;
 
 // An entry instantiates the engine, which unit tests do not need.
 #[cfg(not(test))]
+mod disaster_recovery;
+#[cfg(not(test))]
 pub mod entries;
