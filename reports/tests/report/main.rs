@@ -9,4 +9,5 @@ mod markup;
 mod order;
 mod pages;
 mod records;
+mod stages;
 mod sweeps;
