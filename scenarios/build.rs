@@ -19,6 +19,7 @@ const TOPICS: &[&str] = &[
     "dataflow",
     "disaster-recovery",
     "faults",
+    "hadoop",
     "hashing",
     "heartbeat",
     "kafka",

@@ -33,6 +33,7 @@ static ENTRIES: [Entry; 27] = [
     coordination::BANK,
     coordination::TRANSACTIONS,
     storage::COUNTER,
+    storage::HADOOP,
     coordination::CONTROLLER,
     balancing::KEY_PLACEMENT,
     balancing::LOAD_BALANCING,

@@ -19,6 +19,7 @@ pub const BUILT_IN: &str = concat!(
     include_str!("../gallery/services.toml"),
     include_str!("../gallery/transactions.toml"),
     include_str!("../gallery/disaster-recovery.toml"),
+    include_str!("../gallery/hadoop.toml"),
 );
 
 /// Demonstrations by topic.

@@ -10,3 +10,5 @@ pub static SHARED_SET: Entry = Entry::of::<crate::shared_set::SharedSet>();
 pub static COUNTER: Entry = Entry::of::<crate::counter::Counter>();
 /// The `disaster-recovery` protocol.
 pub static DISASTER_RECOVERY: Entry = Entry::of::<crate::disaster_recovery::DisasterRecovery>();
+/// The `hadoop` protocol.
+pub static HADOOP: Entry = Entry::of::<crate::hadoop::Hadoop>();

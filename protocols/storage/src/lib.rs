@@ -1,6 +1,8 @@
 //! Replicated storage for rehearsal: primary-backup, chain replication and ABD.
 
 pub mod counter;
+#[cfg_attr(test, allow(dead_code))]
+mod hadoop;
 pub mod primary_backup;
 pub mod shared_set;
 

@@ -1,0 +1,60 @@
+//! MapReduce. Each worker reports its attempts to the master, which responds with those that it
+//! should run. Both messages carry the whole state, so a lost one needs no retry.
+
+pub(super) mod master;
+mod shuffle;
+mod task;
+pub(super) mod words;
+pub(super) mod worker;
+
+use std::fmt;
+use std::sync::Arc;
+
+use rehearsal_sim::protocol::NodeId;
+
+use super::Fx;
+use super::hdfs::Version;
+
+/// A map task has the ID of its input block. The reduce tasks follow.
+pub(super) type TaskId = u32;
+
+/// The node that has the output of each finished map.
+#[derive(Clone)]
+pub(crate) struct MapLocations(Arc<Vec<Option<NodeId>>>);
+
+/// Traces print every message, and a job can have thousands of maps.
+impl fmt::Debug for MapLocations {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} finished", self.0.iter().flatten().count())
+    }
+}
+
+/// One execution of a task.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Attempt {
+    pub(super) id: u64,
+    task: TaskId,
+}
+
+/// The partition of a reduce task; `None` for a map.
+fn partition(task: TaskId, fx: &Fx<'_>) -> Option<u32> {
+    task.checked_sub(fx.config().input_blocks)
+}
+
+#[derive(Clone, Debug)]
+enum Progress {
+    /// Reading the input block or fetching map output.
+    Input,
+    /// The processed part of the input, in thousandths.
+    Computing(u64),
+    /// With the output, if the task is a reduce.
+    Succeeded(words::Counts),
+    Failed,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Status {
+    version: Version,
+    attempts: Vec<(Attempt, Progress)>,
+    fetch_failures: Vec<(TaskId, NodeId)>,
+}

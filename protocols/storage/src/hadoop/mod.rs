@@ -1,0 +1,234 @@
+//! Apache Hadoop: the HDFS file system, and a MapReduce word count that runs on its DataNodes.
+
+mod bugs;
+mod checks;
+mod config;
+mod hdfs;
+mod mapreduce;
+mod message;
+mod service;
+
+use rehearsal_sim::assessment::{Assessment, JobStatus};
+use rehearsal_sim::authoring::{Checks, recover};
+use rehearsal_sim::declare;
+use rehearsal_sim::effects::Effects;
+use rehearsal_sim::history::CallId;
+use rehearsal_sim::protocol::{
+    self, Boot, Input, NodeId, Probe, Protocol, Reach, RoleInfo, Standing,
+};
+use rehearsal_sim::view::View;
+
+use self::hdfs::Request;
+use self::hdfs::client::Client;
+use self::hdfs::datanode::DataNode;
+use self::hdfs::journalnode::JournalNode;
+use self::hdfs::namenode::NameNode;
+use self::hdfs::placement::Layout;
+use self::mapreduce::master::Master;
+use self::mapreduce::worker::Worker;
+use self::message::{Event, Message, Record, Timer};
+use self::service::FileOp;
+
+type Fx<'a> = Effects<'a, Hadoop>;
+
+fn plot_transfer(lane: &str, bytes: u64, fx: &mut Fx<'_>) {
+    fx.sum_of(&lane.into(), "Data transfer (kB)", bytes.div_ceil(1000));
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Role {
+    DataNode,
+    NameNode,
+    JournalNode,
+    Master,
+    Client,
+}
+
+impl protocol::Role for Role {
+    const ALL: &'static [(Role, RoleInfo)] = &[
+        (Role::DataNode, RoleInfo::new("datanode", "datanodes", 6)),
+        (Role::NameNode, RoleInfo::new("namenode", "namenodes", 2)),
+        (Role::JournalNode, RoleInfo::new("journalnode", "journalnodes", 3)),
+        (Role::Master, RoleInfo::new("master", "masters", 1)),
+        (Role::Client, RoleInfo::new("client", "clients", 1).called()),
+    ];
+}
+
+#[derive(Debug)]
+pub(crate) enum Hadoop {
+    DataNode(Box<DataNode>, Option<Box<Worker>>),
+    NameNode(Box<NameNode>),
+    JournalNode(JournalNode),
+    Master(Box<Master>),
+    Client(Client),
+}
+
+impl Protocol for Hadoop {
+    declare!(
+        "hadoop",
+        "HDFS with rack-aware replicas and a standby NameNode, and a MapReduce word count on top.",
+        Config = config::Config,
+        Role = Role,
+        Service = FileOp,
+        Message = Message,
+        Timer = Timer,
+        Record = Record,
+        Event = Event,
+        Bug = bugs::Bug,
+    );
+    const CHECKS: Option<fn(&mut Checks<Self>)> = Some(checks::register);
+    const IS_CONNECTED: bool = true;
+    const RANKS: &'static [&'static str] = &["active", "standby", "safe-mode"];
+    const METRICS: &'static [&'static str] = &[
+        "blocks_read",
+        "blocks_written",
+        "copysets_max",
+        "dead_after_ms_max",
+        "missing_blocks_max",
+        "under_replicated_blocks_max",
+        "re_replication_ms_max",
+        "jobs_submitted",
+        "jobs_failed",
+        "volume_failures",
+        "job_ns",
+        "dead_after_ns",
+        "re_replication_ns",
+        "data_local_maps",
+        "rack_local_maps",
+        "off_rack_maps",
+        "speculative_attempts",
+        "failed_attempts",
+        "shuffle_bytes",
+        "words_max",
+        "job_ms_max",
+    ];
+    const PROBES: &'static [Probe] = &[
+        Probe { name: "dead_datanodes", sentence: "the active NameNode declared a DataNode dead" },
+        Probe { name: "blocks_replicated", sentence: "a DataNode stored a re-replicated block" },
+        Probe { name: "replicas_deleted", sentence: "an excess or stale replica was deleted" },
+        Probe { name: "read_retries", sentence: "a reader could not read a replica" },
+        Probe { name: "pipeline_recoveries", sentence: "a writer dropped a failed DataNode" },
+        Probe { name: "lease_conflicts", sentence: "an append found the file leased" },
+        Probe { name: "lease_recoveries", sentence: "a NameNode closed an abandoned block" },
+        Probe { name: "namenode_failovers", sentence: "a NameNode took over the edit log" },
+        Probe { name: "namenodes_fenced", sentence: "a JournalNode rejected an active NameNode" },
+        Probe { name: "stale_reads", sentence: "a deposed NameNode returned an outdated block" },
+        Probe { name: "jobs_succeeded", sentence: "the job finished" },
+        Probe { name: "speculative_wins", sentence: "a speculative attempt finished first" },
+        Probe { name: "maps_reexecuted", sentence: "the output of a finished map was lost" },
+    ];
+    const KEY_FIGURES: &'static [(&'static str, &'static str)] = &[
+        ("job_ns", "job time"),
+        ("words_max", "words counted"),
+        ("speculative_attempts", "speculative attempts"),
+        ("dead_after_ns", "DataNode declared dead after"),
+        ("missing_blocks_max", "missing blocks"),
+        ("under_replicated_blocks_max", "under-replicated blocks"),
+        ("re_replication_ns", "re-replication time"),
+        ("pipeline_recoveries", "pipeline recoveries"),
+        ("namenode_failovers", "NameNode failovers"),
+    ];
+
+    fn boot(boot: Boot<'_, Self>, fx: &mut Fx<'_>) -> Self {
+        let namenodes = Vec::from_iter(fx.all(Role::NameNode));
+        // DataNodes have the IDs below the first NameNode.
+        let layout = Layout::new(fx.config(), namenodes[0].0);
+        match boot.role {
+            Role::DataNode => {
+                let datanode = DataNode::new(boot.disk, layout, namenodes.clone(), fx);
+                let master = fx.all(Role::Master).next();
+                let worker = master.map(|master| Worker::new(master, Client::new(namenodes), fx));
+                Self::DataNode(datanode.into(), worker.map(Box::new))
+            }
+            Role::NameNode => Self::NameNode(NameNode::new(layout, fx).into()),
+            Role::JournalNode => Self::JournalNode(JournalNode::new(&recover(boot.disk, fx), fx)),
+            Role::Master => Self::Master(Master::new(recover(boot.disk, fx), layout, fx).into()),
+            Role::Client => Self::Client(Client::new(namenodes)),
+        }
+    }
+
+    fn step(&mut self, input: Input<Self>, fx: &mut Fx<'_>) {
+        match (self, &input) {
+            (_, Input::WriteFailed { .. }) => fx.exit("cannot write to the disk"),
+            (Self::DataNode(datanode, worker), _) => {
+                datanode.step(&input, fx);
+                if let Some(worker) = worker {
+                    worker.step(&input, &mut datanode.disk, fx);
+                }
+            }
+            (Self::NameNode(namenode), _) => namenode.step(&input, fx),
+            (Self::JournalNode(journalnode), _) => journalnode.step(&input, fx),
+            (Self::Master(master), _) => master.step(&input, fx),
+            (Self::Client(client), Input::Call { id, operation }) => match *operation {
+                FileOp::Read { file } => client.read(id.0, Request::LocateFile(file), fx),
+                FileOp::Append { file, bytes } => {
+                    client.append(id.0, file, bytes.unwrap_or(fx.config().block_size.into()), fx);
+                }
+            },
+            (Self::Client(client), _) => {
+                if let Some((call, outcome)) = client.step(&input, fx) {
+                    fx.reply(CallId(call), outcome);
+                }
+            }
+        }
+    }
+
+    fn standing(&self) -> Standing {
+        match self {
+            Self::NameNode(namenode) => namenode.status(),
+            _ => Standing::NONE,
+        }
+    }
+
+    fn view(&self, view: &mut View) {
+        match self {
+            Self::DataNode(datanode, worker) => {
+                datanode.view(view);
+                worker.iter().for_each(|worker| worker.view(view));
+            }
+            Self::NameNode(namenode) => namenode.view(view),
+            Self::JournalNode(journalnode) => journalnode.view(view),
+            Self::Master(master) => master.view(view),
+            Self::Client(_) => {}
+        }
+    }
+
+    fn missing_quorum(reach: &Reach<'_, Self>) -> Option<String> {
+        let running = |role| {
+            let nodes = (0..).map(NodeId).zip(reach.roles);
+            nodes.filter(move |(id, of)| **of == role && (reach.up)(*id)).map(|(id, _)| id)
+        };
+        if let Some(role) =
+            [Role::NameNode, Role::DataNode].into_iter().find(|role| running(*role).count() == 0)
+        {
+            return Some(format!("every {role:?} is down"));
+        }
+        if running(Role::NameNode).any(|id| (reach.standing)(id).rank == "safe-mode") {
+            return Some("the NameNode is in safe mode, waiting for block reports".to_owned());
+        }
+        reach.missing_majority(Role::JournalNode)
+    }
+
+    fn assess(_: &config::Config, run: &mut Assessment) {
+        run.accepts_any_reply();
+        run.warn_of("missing_blocks_max", "blocks that had no live replica");
+        run.warn_of("volume_failures", "DataNode restarts with an empty or corrupt disk");
+        run.warn_of("stale_reads", "stale reads from a deposed NameNode");
+        for (duration, gauge) in [
+            ("job_ns", "job_ms_max"),
+            ("dead_after_ns", "dead_after_ms_max"),
+            ("re_replication_ns", "re_replication_ms_max"),
+        ] {
+            run.set_metric(duration, run.metric(gauge).unsigned_abs() * 1_000_000);
+        }
+        if run.metric("jobs_succeeded") > 0 {
+            return run.job(JobStatus::Finished);
+        }
+        run.unchecked(&["job_ns", "job_ms_max"], "no job finished");
+        if run.metric("jobs_failed") > 0 {
+            run.job(JobStatus::Failed);
+        } else if run.metric("jobs_submitted") > 0 {
+            run.job(JobStatus::Unfinished);
+        }
+    }
+}
