@@ -44,6 +44,7 @@ const TOPICS: &[&str] = &[
     "transactions",
     "transfer",
     "work-queue",
+    "zookeeper",
 ];
 /// The folder of the scenarios that need an external program.
 const PROGRAMS: &str = "maelstrom";

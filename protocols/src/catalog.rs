@@ -35,6 +35,7 @@ static ENTRIES: [Entry; 27] = [
     storage::COUNTER,
     storage::HADOOP,
     coordination::CONTROLLER,
+    coordination::ZOOKEEPER,
     balancing::KEY_PLACEMENT,
     balancing::LOAD_BALANCING,
     balancing::SERVICES,

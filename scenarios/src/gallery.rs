@@ -20,6 +20,7 @@ pub const BUILT_IN: &str = concat!(
     include_str!("../gallery/transactions.toml"),
     include_str!("../gallery/disaster-recovery.toml"),
     include_str!("../gallery/hadoop.toml"),
+    include_str!("../gallery/zookeeper.toml"),
 );
 
 /// Demonstrations by topic.

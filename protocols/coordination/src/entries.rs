@@ -10,3 +10,5 @@ pub static BANK: Entry = Entry::of::<crate::bank::Bank>();
 pub static CONTROLLER: Entry = Entry::of::<crate::controller::Controller>();
 /// The `transactions` protocol.
 pub static TRANSACTIONS: Entry = Entry::of::<crate::transactions::Transactions>();
+/// The `zookeeper` protocol.
+pub static ZOOKEEPER: Entry = Entry::of::<crate::zookeeper::ZooKeeper>();

@@ -1,0 +1,161 @@
+//! The guarantees of ZAB, of sessions and of the recipes.
+
+use std::collections::BTreeMap;
+
+use rehearsal_sim::authoring::{Checked, Checks};
+use rehearsal_sim::holds;
+use rehearsal_sim::protocol::NodeId;
+
+use super::message::{SessionId, Zxid};
+use super::{Event, ZooKeeper};
+
+pub(super) fn register(checks: &mut Checks<ZooKeeper>) {
+    broadcast(checks);
+    sessions(checks);
+    recipes(checks);
+}
+
+fn broadcast(checks: &mut Checks<ZooKeeper>) {
+    checks
+        .events(
+            "election_safety",
+            "at most one leader is established in an epoch",
+            |epochs: &mut Vec<u32>, note, _| {
+                let Event::BecameLeader { epoch } = *note.event else { return Checked::Skipped };
+                let is_new = !epochs.contains(&epoch);
+                epochs.push(epoch);
+                holds!(
+                    is_new,
+                    "{:?} became leader in epoch {epoch}, which already had one",
+                    note.node
+                )
+            },
+        )
+        .cite("Junqueira, Reed & Serafini 2011, Zab (discovery)");
+    checks
+        .events(
+            "state_machine_safety",
+            "servers apply the same transactions in the same order",
+            |history: &mut Vec<(Zxid, NodeId)>, note, _| {
+                let Event::Applied { index, zxid } = *note.event else { return Checked::Skipped };
+                if index == history.len() {
+                    history.push((zxid, note.node));
+                }
+                let (expected, first) = history[index];
+                holds!(
+                    zxid == expected,
+                    "{:?} applied zxid {zxid:?} where {first:?} had applied {expected:?}",
+                    note.node
+                )
+            },
+        )
+        .cite("Junqueira, Reed & Serafini 2011, Zab (total order and agreement)");
+}
+
+fn sessions(checks: &mut Checks<ZooKeeper>) {
+    checks
+        .events(
+            "client_order",
+            "a session's requests complete in order and never see an older state, on any server",
+            |latest: &mut BTreeMap<SessionId, (u64, Zxid)>, note, _| {
+                let Event::Response { session, xid, zxid } = *note.event else {
+                    return Checked::Skipped;
+                };
+                let (last_xid, last_zxid) = latest.insert(session, (xid, zxid)).unwrap_or_default();
+                holds!(
+                    xid > last_xid && zxid >= last_zxid,
+                    "{:?} completed request {xid} at zxid {zxid:?} after request {last_xid} at \
+                     {last_zxid:?}",
+                    note.node
+                )
+            },
+        )
+        .cite("Hunt et al. 2010, ZooKeeper (FIFO client order)");
+    checks
+        .events(
+            "watch_before_data",
+            "a client receives a watch event before it sees the changed data",
+            |(): &mut (), note, _| match *note.event {
+                Event::ReadWatched { watched_version, version } => holds!(
+                    version == watched_version,
+                    "{:?} saw version {version} of a znode, but its watch on version \
+                     {watched_version} has not fired",
+                    note.node
+                ),
+                _ => Checked::Skipped,
+            },
+        )
+        .cite("ZooKeeper Programmer's Guide, ZooKeeper Watches");
+}
+
+#[derive(Clone, Default, PartialEq, Eq, Hash)]
+struct Lock {
+    holder: Option<(SessionId, NodeId)>,
+    /// Sorted.
+    expired: Vec<SessionId>,
+}
+
+impl Lock {
+    fn observe(&mut self, node: NodeId, event: &Event) -> Checked {
+        if let Event::Released { session } | Event::SessionExpired { session } = event {
+            self.holder.take_if(|(holder, _)| holder == session);
+        }
+        match *event {
+            // Every server reports each expiry.
+            Event::SessionExpired { session } => {
+                let Err(index) = self.expired.binary_search(&session) else {
+                    return Checked::Skipped;
+                };
+                self.expired.insert(index, session);
+                Checked::Counted("sessions_expired")
+            }
+            Event::Acquired { session } if self.expired.binary_search(&session).is_err() => {
+                self.holder.replace((session, node)).map_or(Checked::Holds, |(_, holder)| {
+                    Checked::Violated(format!(
+                        "{node:?} acquired the lock while a live session of {holder:?} held it"
+                    ))
+                })
+            }
+            _ => Checked::Skipped,
+        }
+    }
+}
+
+fn recipes(checks: &mut Checks<ZooKeeper>) {
+    const RECIPES: &str = "ZooKeeper Recipes and Solutions, Locks";
+    checks
+        .events(
+            "one_live_holder",
+            "at most one unexpired session holds the lock",
+            |lock: &mut Lock, note, _| lock.observe(note.node, note.event),
+        )
+        .cite(RECIPES);
+    checks
+        .events(
+            "one_znode_per_session",
+            "a contender never queues behind its own session",
+            |(): &mut (), note, _| {
+                let Event::Listed { own_znodes } = *note.event else { return Checked::Skipped };
+                holds!(
+                    own_znodes <= 1,
+                    "{:?} owns {own_znodes} lock znodes and waits for itself",
+                    note.node
+                )
+            },
+        )
+        .cite(RECIPES);
+    checks
+        .events(
+            "writes_follow_tokens",
+            "a store never accepts a write with a stale fencing token",
+            |highest: &mut u64, note, _| {
+                let Event::Wrote { writer, token } = *note.event else { return Checked::Skipped };
+                *highest = token.max(*highest);
+                holds!(
+                    token == *highest,
+                    "{writer:?} wrote with token {token} after a successor wrote with token {highest}"
+                )
+            },
+        )
+        .cite("Kleppmann 2016, How to do distributed locking (fencing tokens)");
+}

@@ -1,0 +1,190 @@
+//! The `[zookeeper]` table.
+
+use rehearsal_protocols_common::limits;
+use rehearsal_sim::protocol::{self, Remark};
+use rehearsal_sim::random::Stream;
+use rehearsal_sim::time::{Span, SpanRange};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// An election sends up to n³ messages.
+const MAX_SERVERS: u64 = 31;
+/// Every contender lists all the others.
+const MAX_CONTENDERS: u64 = 1000;
+
+/// Settings in camel case are those of ZooKeeper 3.8, with the values of its sample configuration.
+/// The others describe the applications.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+pub(crate) struct Config {
+    /// The length of a tick in milliseconds. The leader pings twice and expires sessions once per tick.
+    #[serde(rename = "tickTime")]
+    #[schemars(range(min = 1, max = 3_600_000))]
+    tick_time: u32,
+    /// Ticks allowed for followers to connect and synchronise with a leader.
+    #[serde(rename = "initLimit")]
+    #[schemars(range(min = 1, max = 10_000))]
+    init_limit: u32,
+    /// Ticks of silence after which a leader and a follower disconnect.
+    #[serde(rename = "syncLimit")]
+    #[schemars(range(min = 1, max = 10_000))]
+    sync_limit: u32,
+    /// The session timeout that a client requests, in milliseconds. Servers grant 2 to 20 ticks. The
+    /// default is that of `zkCli.sh`.
+    #[serde(rename = "sessionTimeout")]
+    #[schemars(range(min = 1, max = 72_000_000))]
+    session_timeout: u32,
+    /// The delay before a client tries the next server. The default is the Java client's.
+    pub(super) reconnect_delay: SpanRange,
+    /// How clients read.
+    pub(super) reads: Reads,
+    /// Whether clients watch key 0.
+    pub(super) watch: Watch,
+    /// The recipe that contenders run.
+    pub(super) recipe: Recipe,
+    /// How long a contender holds the lock in the `lock` recipe.
+    pub(super) hold_time: SpanRange,
+    /// The interval between the holder's writes to the store.
+    #[schemars(extend("x-shortest" = "1ms"))]
+    pub(super) write_interval: Span,
+    /// Whether the store rejects writes with a stale token. The token is the znode's sequence number.
+    pub(super) fencing: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Reads {
+    /// From the connected server, which may lag.
+    Local,
+    /// After `sync`. The result is stale only if the server's leader has been replaced.
+    Sync,
+    /// Through atomic broadcast, like a write. This is linearizable.
+    Quorum,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Watch {
+    /// Set no watch.
+    Off,
+    /// Stop after the first event.
+    Once,
+    /// Read the key and set a new watch after each event.
+    Repeat,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Recipe {
+    /// Hold the lock for `hold_time`, release it and queue again.
+    Lock,
+    /// Lead until the session expires, but stop writing while disconnected.
+    Election,
+}
+
+impl Default for Config {
+    fn default() -> Config {
+        Config {
+            tick_time: 2000,
+            init_limit: 10,
+            sync_limit: 5,
+            session_timeout: 30_000,
+            reconnect_delay: (Span::ZERO..Span::secs(1)).into(),
+            reads: Reads::Local,
+            watch: Watch::Off,
+            recipe: Recipe::Lock,
+            hold_time: Span::secs(1).into(),
+            write_interval: Span::millis(100),
+            fencing: true,
+        }
+    }
+}
+
+impl Config {
+    pub(super) fn tick(&self) -> Span {
+        Span::millis(self.tick_time.into())
+    }
+
+    /// How long a leader and a follower wait for each other.
+    pub(super) fn peer_timeout(&self, is_synchronised: bool) -> Span {
+        self.tick() * u64::from(if is_synchronised { self.sync_limit } else { self.init_limit })
+    }
+
+    pub(super) fn requested_timeout(&self) -> Span {
+        Span::millis(self.session_timeout.into())
+    }
+
+    pub(super) fn negotiate(&self, requested: Span) -> Span {
+        requested.clamp(self.tick() * 2, self.tick() * 20)
+    }
+}
+
+fn remark(is_error: bool, key: &'static str, problem: &str, help: &str) -> Remark {
+    Remark { is_error, key, message: format!("`{key}` {problem}"), help: help.to_owned() }
+}
+
+impl protocol::Config for Config {
+    const STARTER: Option<&'static str> = Some(include_str!("starter.toml"));
+
+    fn review(&self, _: Span) -> Vec<Remark> {
+        let (mut remarks, default) = (Vec::new(), Config::default());
+        for (key, longest) in [
+            ("reconnect_delay", self.reconnect_delay.hi),
+            ("hold_time", self.hold_time.hi),
+            ("write_interval", self.write_interval),
+        ] {
+            if longest < Span::millis(1) {
+                remarks.push(remark(true, key, "is too short", "use at least \"1ms\""));
+            }
+        }
+        let granted = self.negotiate(self.requested_timeout());
+        if granted != self.requested_timeout() && self.session_timeout != default.session_timeout {
+            let problem = format!("is outside 2 to 20 ticks, so servers grant {granted}");
+            remarks.push(remark(false, "sessionTimeout", &problem, "change it or `tickTime`"));
+        }
+        if self.recipe == Recipe::Election && self.hold_time != default.hold_time {
+            remarks.push(remark(false, "hold_time", "has no effect on an election", "remove it"));
+        }
+        remarks
+    }
+
+    fn review_cluster(&self, counts: &[u32]) -> Vec<Remark> {
+        let &[servers, clients, contenders, stores] = counts else { return Vec::new() };
+        let (mut remarks, default) = (Vec::new(), Config::default());
+        remarks.extend(limits::product("cluster.servers", "servers", &[servers], MAX_SERVERS));
+        remarks.extend(limits::product(
+            "cluster.contenders",
+            "contenders",
+            &[contenders],
+            MAX_CONTENDERS,
+        ));
+        remarks.extend(limits::product("cluster.stores", "stores", &[stores], 1));
+        if contenders > 0 {
+            remarks.extend(limits::required("cluster.stores", stores, "the lock protects a store"));
+        }
+        let (clients, contenders) = (("clients", clients), ("contenders", contenders));
+        for (key, is_set, (role, count)) in [
+            ("reads", self.reads != default.reads, clients),
+            ("watch", self.watch != default.watch, clients),
+            ("recipe", self.recipe != default.recipe, contenders),
+            ("hold_time", self.hold_time != default.hold_time, contenders),
+            ("write_interval", self.write_interval != default.write_interval, contenders),
+            ("fencing", self.fencing != default.fencing, contenders),
+        ] {
+            if is_set && count == 0 {
+                let problem = format!("has no effect without {role}");
+                remarks.push(remark(false, key, &problem, &format!("set `cluster.{role}`")));
+            }
+        }
+        remarks
+    }
+
+    fn longest_wait(&self) -> Span {
+        self.negotiate(self.requested_timeout())
+    }
+
+    fn vary(self, random: &mut Stream, _: Span) -> Config {
+        let session_timeout = self.tick_time * [4, 6, 10][random.index(3)];
+        Config { session_timeout, sync_limit: [2, 3, 5][random.index(3)], ..self }
+    }
+}

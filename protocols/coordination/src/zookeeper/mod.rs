@@ -1,0 +1,225 @@
+//! Apache ZooKeeper 3.8 (Hunt et al., USENIX ATC 2010) and its atomic broadcast protocol, ZAB
+//! (Junqueira, Reed and Serafini, DSN 2011).
+//!
+//! ```text
+//!                   follower                     leader
+//! election          Notification      <------>   Notification   the most recent history wins
+//! discovery         FollowerInfo      ------->
+//!                                     <-------   LeaderInfo     a new epoch
+//!                   AckEpoch          ------->
+//! synchronisation                     <-------   NewLeader      the leader's history
+//!                   AckNewLeader      ------->
+//!                                     <-------   UpToDate       clients may connect
+//! broadcast                           <-------   Proposal
+//!                   Ack               ------->
+//!                                     <-------   Commit
+//! ```
+
+mod bugs;
+mod channel;
+mod checks;
+mod client;
+mod config;
+mod message;
+mod server;
+mod store;
+mod tree;
+
+use rehearsal_sim::assessment::Assessment;
+use rehearsal_sim::authoring::{Checks, KeyValueService, recover};
+use rehearsal_sim::effects::Effects;
+use rehearsal_sim::protocol::{
+    self, Boot, ConnectionEvent, Input, NodeId, Probe, Protocol, Reach, RoleInfo, Standing,
+};
+use rehearsal_sim::view::View;
+use rehearsal_sim::{declare, kinds};
+
+use self::client::{Client, Contender};
+use self::message::{SessionId, Transaction, Zxid};
+use self::server::Server;
+use self::store::Store;
+
+type Fx<'a> = Effects<'a, ZooKeeper>;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Role {
+    Server,
+    Client,
+    Contender,
+    Store,
+}
+
+impl protocol::Role for Role {
+    const ALL: &'static [(Role, RoleInfo)] = &[
+        (Role::Server, RoleInfo::new("server", "servers", 3)),
+        (Role::Client, RoleInfo::new("client", "clients", 3).called()),
+        (Role::Contender, RoleInfo::new("contender", "contenders", 0)),
+        (Role::Store, RoleInfo::new("store", "stores", 1)),
+    ];
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum Timer {
+    ResendVote,
+    FinalizeVote,
+    JoinLeader,
+    LeaderTimeout,
+    PingFollowers,
+    ExpireSessions,
+    Connect,
+    KeepAlive,
+    Write,
+    Release,
+}
+kinds!(Timer {
+    ResendVote,
+    FinalizeVote,
+    JoinLeader,
+    LeaderTimeout,
+    PingFollowers,
+    ExpireSessions,
+    Connect,
+    KeepAlive,
+    Write,
+    Release,
+});
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Record {
+    Transaction(Transaction),
+    /// Shortens the history to this length.
+    Truncate(usize),
+    AcceptedEpoch(u32),
+    CurrentEpoch(u32),
+    /// The store's highest fencing token.
+    Fence(u64),
+}
+
+#[derive(Debug)]
+pub(crate) enum Event {
+    BecameLeader { epoch: u32 },
+    Applied { index: usize, zxid: Zxid },
+    SessionExpired { session: SessionId },
+    Response { session: SessionId, xid: u64, zxid: Zxid },
+    ReadWatched { watched_version: u64, version: u64 },
+    Listed { own_znodes: usize },
+    Acquired { session: SessionId },
+    Released { session: SessionId },
+    Wrote { writer: NodeId, token: u64 },
+}
+kinds!(Event {
+    BecameLeader,
+    Applied,
+    SessionExpired,
+    Response,
+    ReadWatched,
+    Listed,
+    Acquired,
+    Released,
+    Wrote,
+});
+
+#[derive(Debug)]
+pub(crate) enum ZooKeeper {
+    Server(Box<Server>),
+    Client(Client),
+    Contender(Contender),
+    Store(Store),
+}
+
+impl Protocol for ZooKeeper {
+    declare!(
+        "zookeeper",
+        "ZAB, sessions, ephemeral znodes and watches, with lock and leader election recipes.",
+        Config = config::Config,
+        Role = Role,
+        Service = KeyValueService,
+        Message = channel::Frame,
+        Timer = Timer,
+        Record = Record,
+        Event = Event,
+        Bug = bugs::Bug,
+    );
+    const USES_CONNECTIONS: bool = true;
+    const CHECKS: Option<fn(&mut Checks<Self>)> = Some(checks::register);
+    const RANKS: &'static [&'static str] = &["looking", "syncing", "follower", "leader", "holder"];
+    const METRICS: &'static [&'static str] = &[
+        "elections",
+        "proposals",
+        "sessions_expired",
+        "disconnects",
+        "watch_events",
+        "updates_missed",
+        "acquisitions",
+        "store_writes",
+        "writes_fenced",
+        "handover_ns",
+    ];
+    const KEY_FIGURES: &'static [(&'static str, &'static str)] = &[
+        ("elections", "elections won"),
+        ("failover_ns", "longest failover"),
+        ("sessions_expired", "sessions expired"),
+        ("watch_events", "watch events"),
+        ("acquisitions", "lock acquisitions"),
+        ("handover_ns", "longest lock hand-over"),
+        ("writes_fenced", "writes fenced"),
+    ];
+    const PROBES: &'static [Probe] = &[
+        Probe { name: "history_truncated", sentence: "a follower discarded uncommitted proposals" },
+        Probe { name: "session_moved", sentence: "a request came from a replaced connection" },
+        Probe { name: "client_ahead", sentence: "a server refused a client with a newer zxid" },
+    ];
+
+    fn boot(boot: Boot<'_, Self>, fx: &mut Fx<'_>) -> Self {
+        match boot.role {
+            Role::Server => Self::Server(Box::new(Server::new(&recover(boot.disk, fx), fx))),
+            Role::Client => Self::Client(Client::new(fx)),
+            Role::Contender => Self::Contender(Contender::new(fx)),
+            Role::Store => Self::Store(Store::new(&recover(boot.disk, fx), fx)),
+        }
+    }
+
+    fn step(&mut self, input: Input<Self>, fx: &mut Fx<'_>) {
+        match (self, input) {
+            (_, Input::WriteFailed { .. }) => fx.exit("a disk write failed"),
+            (Self::Server(server), input) => server.step(input, fx),
+            (Self::Client(client), input) => client.step(input, fx),
+            (Self::Contender(contender), input) => contender.step(input, fx),
+            (Self::Store(store), input) => store.step(&input, fx),
+        }
+    }
+
+    fn connection(&mut self, peer: NodeId, event: ConnectionEvent, fx: &mut Fx<'_>) {
+        if event != ConnectionEvent::Established {
+            self.step(Input::Message { from: peer, body: channel::Frame::RESET }, fx);
+        }
+    }
+
+    fn standing(&self) -> Standing {
+        match self {
+            Self::Server(server) => server.status(),
+            Self::Contender(contender) => contender.status(),
+            Self::Client(_) | Self::Store(_) => Standing::NONE,
+        }
+    }
+
+    fn view(&self, view: &mut View) {
+        match self {
+            Self::Server(server) => server.view(view),
+            Self::Client(client) => client.view(view),
+            Self::Contender(contender) => contender.view(view),
+            Self::Store(store) => store.view(view),
+        }
+    }
+
+    fn missing_quorum(reach: &Reach<'_, Self>) -> Option<String> {
+        reach.missing_majority(Role::Server)
+    }
+
+    fn assess(_: &config::Config, run: &mut Assessment) {
+        run.set_metric("handover_ns", run.metric("handover_ns_max").unsigned_abs());
+        if run.metric("elections") == 0 {
+            run.warn("no leader was elected");
+        }
+    }
+}

@@ -1,0 +1,293 @@
+//! The leader's side of discovery, synchronisation and broadcast.
+
+use std::sync::Arc;
+
+use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::time::{LocalTime, Span};
+
+use super::replica::Replica;
+use super::sessions::SessionTracker;
+use super::{Next, REELECT, STAY};
+use crate::zookeeper::channel::Frame;
+use crate::zookeeper::message::{Message, Origin, Request, Transaction, Update, Zxid};
+use crate::zookeeper::{Event, Fx, Record, Timer};
+
+/// Each phase before `Broadcast` ends when a quorum has completed it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Phase {
+    CollectEpochs,
+    ProposeEpoch,
+    Synchronise,
+    Broadcast,
+}
+
+/// A server's position in the handshake. The leader tracks itself like a follower.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Progress {
+    Absent,
+    Connected,
+    EpochSent,
+    EpochAcked { last: Zxid, is_first: bool },
+    HistorySent,
+    HistoryAcked(Zxid),
+    Active(Zxid),
+}
+
+impl Progress {
+    fn acked(self) -> Option<Zxid> {
+        match self {
+            Progress::HistoryAcked(zxid) | Progress::Active(zxid) => Some(zxid),
+            _ => None,
+        }
+    }
+
+    fn has_history(self) -> bool {
+        self == Progress::HistorySent || self.acked().is_some()
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct Leader {
+    phase: Phase,
+    elected: LocalTime,
+    /// The last proposal. Its epoch is final after `CollectEpochs`.
+    zxid: Zxid,
+    progress: Vec<Progress>,
+    last_received: Vec<LocalTime>,
+    sessions: SessionTracker,
+    plot_lane: Arc<str>,
+}
+
+impl Leader {
+    pub(super) fn new(replica: &mut Replica, fx: &mut Fx<'_>) -> Leader {
+        let servers = replica.followers.len();
+        let mut leader = Leader {
+            phase: Phase::CollectEpochs,
+            elected: fx.now(),
+            zxid: Zxid { epoch: replica.accepted_epoch + 1, counter: 0 },
+            progress: vec![Progress::Absent; servers],
+            last_received: vec![fx.now(); servers],
+            sessions: SessionTracker::default(),
+            plot_lane: "leader".into(),
+        };
+        leader.progress[fx.me().index()] = Progress::Connected;
+        leader.advance(replica, fx);
+        fx.arm(Timer::PingFollowers, Span(fx.config().tick().0 / 2));
+        leader
+    }
+
+    pub(super) fn receive(
+        &mut self,
+        from: NodeId,
+        message: Message,
+        replica: &mut Replica,
+        fx: &mut Fx<'_>,
+    ) -> Next {
+        self.last_received[from.index()] = fx.now();
+        let progress = &mut self.progress[from.index()];
+        match message {
+            Message::Close => *progress = Progress::Absent,
+            Message::FollowerInfo { accepted_epoch } => {
+                if self.phase == Phase::CollectEpochs {
+                    self.zxid.epoch = self.zxid.epoch.max(accepted_epoch + 1);
+                } else if accepted_epoch > self.zxid.epoch {
+                    return REELECT;
+                }
+                *progress = Progress::Connected;
+                self.advance(replica, fx);
+            }
+            Message::AckEpoch { current_epoch, last, is_first }
+                if *progress == Progress::EpochSent =>
+            {
+                if (current_epoch, last) > (replica.current_epoch, replica.last()) {
+                    return REELECT;
+                }
+                *progress = Progress::EpochAcked { last, is_first };
+                self.advance(replica, fx);
+            }
+            Message::AckNewLeader(zxid) | Message::Ack(zxid) => {
+                self.on_ack(from, zxid, replica, fx)
+            }
+            Message::Forward(origin, request) => self.submit(from, origin, request, replica, fx),
+            Message::Pong { active_sessions } => {
+                active_sessions.iter().for_each(|session| self.sessions.touch(*session, fx.now()));
+            }
+            _ => {}
+        }
+        STAY
+    }
+
+    fn has_quorum(&self, counts: impl Fn(Progress) -> bool) -> bool {
+        self.progress.iter().filter(|progress| counts(**progress)).count() > self.progress.len() / 2
+    }
+
+    /// Enters each phase that a quorum is ready for.
+    fn advance(&mut self, replica: &mut Replica, fx: &mut Fx<'_>) {
+        let (epoch, last, me) = (self.zxid.epoch, replica.last(), fx.me());
+        if self.phase == Phase::CollectEpochs && self.has_quorum(|one| one == Progress::Connected) {
+            self.phase = Phase::ProposeEpoch;
+            replica.log(Record::AcceptedEpoch(epoch), fx);
+            self.progress[me.index()] = Progress::EpochAcked { last, is_first: true };
+        }
+        let has_promised = |one| matches!(one, Progress::EpochAcked { is_first: true, .. });
+        if self.phase == Phase::ProposeEpoch && self.has_quorum(has_promised) {
+            self.phase = Phase::Synchronise;
+            replica.log(Record::CurrentEpoch(epoch), fx);
+            self.progress[me.index()] = Progress::HistorySent;
+            fx.send_synced(me, Frame::datagram(Message::Logged { epoch, zxid: last }));
+        }
+        if self.phase == Phase::Synchronise && self.has_quorum(|one| one.acked().is_some()) {
+            self.phase = Phase::Broadcast;
+            fx.note(Event::BecameLeader { epoch });
+            fx.count("elections", 1);
+            replica.commit(last, fx);
+            replica.clients.is_serving = true;
+            // Sessions survive an election, and each gets a full timeout to reconnect.
+            for (session, timeout) in &replica.tree.sessions {
+                self.sessions.add(*session, *timeout, fx.now());
+            }
+            // Expiry ticks follow the JVM's monotonic clock, whose origin is arbitrary.
+            fx.arm(Timer::ExpireSessions, Span::ZERO..fx.config().tick());
+        }
+        self.continue_handshakes(replica, fx);
+    }
+
+    /// Sends each waiting follower its next handshake message, if the phase allows it.
+    fn continue_handshakes(&mut self, replica: &mut Replica, fx: &mut Fx<'_>) {
+        for (peer, progress) in self.progress.iter_mut().enumerate() {
+            *progress = match *progress {
+                Progress::Connected if self.phase >= Phase::ProposeEpoch => {
+                    let info = Message::LeaderInfo { epoch: self.zxid.epoch };
+                    replica.followers[peer].send_synced(info, fx);
+                    Progress::EpochSent
+                }
+                Progress::EpochAcked { last, .. } if self.phase >= Phase::Synchronise => {
+                    let diff = replica.diff(last);
+                    replica.followers[peer].send(Message::NewLeader(diff), fx);
+                    Progress::HistorySent
+                }
+                Progress::HistoryAcked(zxid) if self.phase == Phase::Broadcast => {
+                    replica.followers[peer].send(Message::UpToDate(replica.tree.zxid), fx);
+                    Progress::Active(zxid)
+                }
+                unchanged => unchanged,
+            };
+        }
+    }
+
+    /// Records that `from` has logged everything through `zxid`, and commits what a quorum has.
+    pub(super) fn on_ack(
+        &mut self,
+        from: NodeId,
+        zxid: Zxid,
+        replica: &mut Replica,
+        fx: &mut Fx<'_>,
+    ) {
+        match &mut self.progress[from.index()] {
+            Progress::Active(acked) => *acked = zxid.max(*acked),
+            progress @ Progress::HistorySent => {
+                *progress = Progress::HistoryAcked(zxid);
+                self.advance(replica, fx);
+            }
+            _ => return,
+        }
+        if zxid <= replica.tree.zxid {
+            return;
+        }
+        let acked = self.progress.iter().filter_map(|one| one.acked());
+        let uncommitted = acked.filter(|zxid| *zxid > replica.tree.zxid);
+        let durable = uncommitted.filter(|zxid| self.has_quorum(|one| one.acked() >= Some(*zxid)));
+        if let Some(zxid) = durable.max() {
+            self.broadcast(&Message::Commit(zxid), replica, fx);
+            replica.commit(zxid, fx);
+        }
+    }
+
+    /// Handles the request of a client that is connected to `server`.
+    pub(super) fn submit(
+        &mut self,
+        server: NodeId,
+        origin: Origin,
+        request: Request,
+        replica: &mut Replica,
+        fx: &mut Fx<'_>,
+    ) {
+        if !self.sessions.admit(origin, fx.now()) {
+            return fx.count("session_moved", 1);
+        }
+        let last = replica.last();
+        match request {
+            Request::Query(_) => {}
+            Request::Update(update) => self.propose(origin, update, replica, fx),
+            Request::Sync if server == fx.me() => {
+                replica.clients.sync(origin, last, &mut replica.tree, fx)
+            }
+            Request::Sync => {
+                replica.followers[server.index()].send(Message::SyncPoint(origin, last), fx)
+            }
+        }
+    }
+
+    fn propose(&mut self, origin: Origin, update: Update, replica: &mut Replica, fx: &mut Fx<'_>) {
+        self.zxid.counter += 1;
+        let zxid = self.zxid;
+        if let Update::CreateSession { timeout } = update {
+            self.sessions.add(zxid, timeout, fx.now());
+        }
+        let txn = Transaction { zxid, origin, update };
+        self.broadcast(&Message::Proposal(txn), replica, fx);
+        replica.log(Record::Transaction(txn), fx);
+        fx.send_synced(fx.me(), Frame::datagram(Message::Logged { epoch: zxid.epoch, zxid }));
+        fx.count("proposals", 1);
+        fx.most_of(&self.plot_lane, "Outstanding proposals", replica.outstanding() as u64);
+    }
+
+    fn broadcast(&self, message: &Message, replica: &mut Replica, fx: &mut Fx<'_>) {
+        for (channel, progress) in replica.followers.iter_mut().zip(&self.progress) {
+            if channel.is_open && progress.has_history() {
+                channel.send(message.clone(), fx);
+            }
+        }
+    }
+
+    pub(super) fn on_timer(
+        &mut self,
+        timer: Timer,
+        replica: &mut Replica,
+        fx: &mut Fx<'_>,
+    ) -> Next {
+        match timer {
+            Timer::PingFollowers => return self.ping(replica, fx),
+            Timer::ExpireSessions if self.phase == Phase::Broadcast => {
+                for session in self.sessions.expire(fx.now()) {
+                    let origin = Origin { session, client: fx.me(), channel: 0 };
+                    self.propose(origin, Update::CloseSession, replica, fx);
+                }
+                fx.arm(timer, fx.config().tick());
+            }
+            _ => {}
+        }
+        STAY
+    }
+
+    /// Disconnects silent followers, and steps down without a quorum.
+    fn ping(&mut self, replica: &mut Replica, fx: &mut Fx<'_>) -> Next {
+        for (peer, channel) in replica.followers.iter_mut().enumerate() {
+            let timeout =
+                fx.config().peer_timeout(matches!(self.progress[peer], Progress::Active(_)));
+            if channel.is_open && fx.now().since(self.last_received[peer]) > timeout {
+                channel.close(fx);
+                self.progress[peer] = Progress::Absent;
+            }
+        }
+        self.broadcast(&Message::Ping, replica, fx);
+        fx.arm(Timer::PingFollowers, Span(fx.config().tick().0 / 2));
+        let is_viable = if self.phase == Phase::Broadcast {
+            fx.max_level_of(&self.plot_lane, "Sessions", replica.tree.sessions.len() as u64);
+            self.has_quorum(Progress::has_history)
+        } else {
+            fx.now().since(self.elected) < fx.config().peer_timeout(false)
+        };
+        if is_viable { STAY } else { REELECT }
+    }
+}
