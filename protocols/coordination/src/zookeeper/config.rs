@@ -128,6 +128,16 @@ impl protocol::Config for Config {
 
     fn review(&self, _: Span) -> Vec<Remark> {
         let (mut remarks, default) = (Vec::new(), Config::default());
+        for (key, value) in [
+            ("tickTime", self.tick_time),
+            ("initLimit", self.init_limit),
+            ("syncLimit", self.sync_limit),
+            ("sessionTimeout", self.session_timeout),
+        ] {
+            if value == 0 {
+                return vec![remark(true, key, "cannot be zero", "use at least 1")];
+            }
+        }
         for (key, longest) in [
             ("reconnect_delay", self.reconnect_delay.hi),
             ("hold_time", self.hold_time.hi),
