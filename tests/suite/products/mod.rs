@@ -1,9 +1,10 @@
-//! Comparisons with HAProxy, nginx and etcd.
+//! Comparisons with HAProxy, nginx, etcd and ZooKeeper.
 
 mod balancing;
 mod differential;
 mod etcd;
 mod settings;
+mod zookeeper;
 
 use rehearsal::protocols::catalog::CATALOG;
 use rehearsal::scenarios::{Loaded, Request, load_text};
