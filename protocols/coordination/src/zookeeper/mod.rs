@@ -145,7 +145,7 @@ impl Protocol for ZooKeeper {
     const RANKS: &'static [&'static str] = &["looking", "syncing", "follower", "leader", "holder"];
     const METRICS: &'static [&'static str] = &[
         "elections",
-        "proposals",
+        "entries_appended",
         "sessions_expired",
         "disconnects",
         "watch_events",

@@ -71,7 +71,7 @@ impl Tree {
                 self.next_sequence += 1;
             }
             Update::Delete { sequence } => {
-                self.delete(&|child| child.sequence == sequence, changed)
+                self.delete(&|child| child.sequence == sequence, changed);
             }
         }
         Response::Done

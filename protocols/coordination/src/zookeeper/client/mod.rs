@@ -9,7 +9,6 @@ use rehearsal_protocols_common::kv::Operation;
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::Input;
-use rehearsal_sim::service::Outcome;
 use rehearsal_sim::view::View;
 
 pub(super) use self::recipe::Contender;
@@ -25,7 +24,7 @@ const WATCHED_KEY: u64 = 0;
 #[derive(Debug)]
 pub(crate) struct Client {
     session: Session,
-    /// Calls that wait for the next connection attempt.
+    /// Calls that wait for a connection.
     unsent: Vec<(CallId, Operation)>,
     wants_watch: bool,
     is_watching: bool,
@@ -55,10 +54,7 @@ impl Client {
                     self.call(call, operation, fx);
                 }
             }
-            Some(SessionEvent::Disconnected | SessionEvent::Expired) => {
-                self.is_watching &= self.session.id.is_some();
-                self.unsent.drain(..).for_each(|(call, _)| fx.reply(call, Outcome::Failed));
-            }
+            Some(SessionEvent::Expired) => self.is_watching = false,
             Some(SessionEvent::Watch(_)) => {
                 self.is_watching = false;
                 self.wants_watch = fx.config().watch == Watch::Repeat;

@@ -95,7 +95,7 @@ impl Contender {
                 self.update(Update::Delete { sequence: target.sequence }, fx);
             }
             (SessionEvent::Response(_, Response::Children(children)), _) => {
-                self.contend(&children, fx)
+                self.contend(&children, fx);
             }
             _ => {}
         }

@@ -106,7 +106,7 @@ impl Leader {
                 self.advance(replica, fx);
             }
             Message::AckNewLeader(zxid) | Message::Ack(zxid) => {
-                self.on_ack(from, zxid, replica, fx)
+                self.on_ack(from, zxid, replica, fx);
             }
             Message::Forward(origin, request) => self.submit(from, origin, request, replica, fx),
             Message::Pong { active_sessions } => {
@@ -220,10 +220,10 @@ impl Leader {
             Request::Query(_) => {}
             Request::Update(update) => self.propose(origin, update, replica, fx),
             Request::Sync if server == fx.me() => {
-                replica.clients.sync(origin, last, &mut replica.tree, fx)
+                replica.clients.sync(origin, last, &mut replica.tree, fx);
             }
             Request::Sync => {
-                replica.followers[server.index()].send(Message::SyncPoint(origin, last), fx)
+                replica.followers[server.index()].send(Message::SyncPoint(origin, last), fx);
             }
         }
     }
@@ -238,7 +238,7 @@ impl Leader {
         self.broadcast(&Message::Proposal(txn), replica, fx);
         replica.log(Record::Transaction(txn), fx);
         fx.send_synced(fx.me(), Frame::datagram(Message::Logged { epoch: zxid.epoch, zxid }));
-        fx.count("proposals", 1);
+        fx.count("entries_appended", 1);
         fx.most_of(&self.plot_lane, "Outstanding proposals", replica.outstanding() as u64);
     }
 
