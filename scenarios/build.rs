@@ -8,12 +8,14 @@ use std::{env, fs, io};
 /// The topic folders, sorted. Cargo watches folders recursively, so discovering them in the package
 /// root would rebuild the crate after every edit to its tests.
 const TOPICS: &[&str] = &[
+    "akka",
     "bank",
     "chandy-lamport",
     "clock-sync",
     "clocks",
     "connections",
     "consensus",
+    "consul",
     "controller",
     "counter",
     "dataflow",

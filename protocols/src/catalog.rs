@@ -36,6 +36,8 @@ static ENTRIES: [Entry; 27] = [
     storage::HADOOP,
     coordination::CONTROLLER,
     coordination::ZOOKEEPER,
+    coordination::CONSUL,
+    coordination::AKKA,
     balancing::KEY_PLACEMENT,
     balancing::LOAD_BALANCING,
     balancing::SERVICES,

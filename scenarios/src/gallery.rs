@@ -12,6 +12,8 @@ pub const BUILT_IN: &str = concat!(
     include_str!("../gallery/time.toml"),
     include_str!("../gallery/paxos.toml"),
     include_str!("../gallery/raft.toml"),
+    include_str!("../gallery/consul.toml"),
+    include_str!("../gallery/akka.toml"),
     include_str!("../gallery/kafka.toml"),
     include_str!("../gallery/streams.toml"),
     include_str!("../gallery/pipeline.toml"),

@@ -12,3 +12,7 @@ pub static CONTROLLER: Entry = Entry::of::<crate::controller::Controller>();
 pub static TRANSACTIONS: Entry = Entry::of::<crate::transactions::Transactions>();
 /// The `zookeeper` protocol.
 pub static ZOOKEEPER: Entry = Entry::of::<crate::zookeeper::ZooKeeper>();
+/// The `consul` protocol.
+pub static CONSUL: Entry = Entry::of::<crate::consul::Consul>();
+/// The `akka` protocol.
+pub static AKKA: Entry = Entry::of::<crate::akka::Akka>();

@@ -1,7 +1,12 @@
 //! Coordination protocols for rehearsal: locks, a fenced controller and bank transfers.
 
+#[cfg_attr(test, allow(dead_code))]
+mod akka;
 pub mod bank;
+#[cfg_attr(test, allow(dead_code))]
+mod consul;
 pub mod controller;
+mod duration_limits;
 pub mod lock;
 #[cfg(not(test))]
 mod transactions;

@@ -1,0 +1,217 @@
+//! An actor system. It joins a cluster, runs the singleton while it is the oldest member, and exits
+//! when it is downed.
+
+use std::sync::Arc;
+
+use rehearsal_sim::protocol::{Input, NodeId};
+use rehearsal_sim::time::Span;
+use rehearsal_sim::view::View;
+
+use super::actor::{Actor, dead_letters};
+use super::cluster::Cluster;
+use super::membership::{Membership, Status};
+use super::proxy::Proxy;
+use super::{Akka, Fx, Message, Role, Timer};
+
+/// The most ticks for which a downed member spreads the decision before it exits.
+const SHUTDOWN_TICKS: u32 = 5;
+
+#[derive(Debug)]
+pub(crate) struct Member {
+    status: Status,
+    cluster: Option<Cluster>,
+    bootstrap: Bootstrap,
+    proxy: Proxy,
+    singleton: Option<Actor>,
+    ticks_while_down: u32,
+    name: Arc<str>,
+}
+
+/// The first node forms a new cluster if the same processes, on all nodes, are in no cluster in two
+/// successive rounds. One round could miss a cluster whose members change meanwhile.
+#[derive(Debug)]
+struct Bootstrap {
+    round: u64,
+    uids: Vec<Option<u64>>,
+    previous: Vec<Option<u64>>,
+}
+
+impl Bootstrap {
+    fn record(&mut self, node: NodeId, uid: u64) -> Option<Membership> {
+        self.uids[node.index()] = Some(uid);
+        if self.uids == self.previous {
+            return Some(Membership::of(self.uids.iter().flatten().copied()));
+        }
+        if !self.uids.contains(&None) {
+            self.previous.clone_from(&self.uids);
+            self.uids.fill(None);
+            self.round += 1;
+        }
+        None
+    }
+}
+
+impl Member {
+    pub(super) fn new(fx: &mut Fx<'_>) -> Member {
+        let (config, count) = (fx.config(), fx.all(Role::Member).count());
+        fx.arm(Timer::Heartbeat, Span::micros(1)..config.heartbeat_interval);
+        fx.arm(Timer::Tick, Span::micros(1)..config.gossip_interval);
+        // A run starts with a working cluster.
+        let is_founder = fx.incarnation() == 0;
+        let cluster =
+            is_founder.then(|| Cluster::new(Membership::of(std::iter::repeat_n(0, count)), fx));
+        Member {
+            status: if is_founder { Status::Up } else { Status::Joining },
+            proxy: Proxy::new(cluster.as_ref().and_then(|cluster| cluster.membership.oldest())),
+            cluster,
+            bootstrap: Bootstrap { round: 0, uids: vec![None; count], previous: Vec::new() },
+            singleton: None,
+            ticks_while_down: 0,
+            name: format!("n{}", fx.me().0 + 1).into(),
+        }
+    }
+
+    pub(super) fn step(&mut self, input: Input<Akka>, fx: &mut Fx<'_>) {
+        self.manage_singleton(fx);
+        if let Some(actor) = &mut self.singleton {
+            actor.step(&input, fx);
+        }
+        match (input, &mut self.cluster) {
+            (Input::Call { id, .. }, _) => self.proxy.ask(id, fx),
+            (Input::Timer(Timer::AskTimeout(sequence)), _) => self.proxy.time_out(sequence, fx),
+            (Input::Timer(Timer::Tick), _) => self.tick(fx),
+            (Input::Timer(Timer::GossipSpeedup), Some(cluster)) => cluster.gossip(fx),
+            (Input::Timer(Timer::Heartbeat), cluster) => {
+                fx.arm(Timer::Heartbeat, fx.config().heartbeat_interval);
+                if let Some(cluster) = cluster {
+                    cluster.heartbeats.send(&cluster.membership, fx);
+                }
+            }
+            (Input::Message { from, body }, _) => self.receive(from, body, fx),
+            _ => {}
+        }
+        self.manage_singleton(fx);
+    }
+
+    fn receive(&mut self, from: NodeId, body: Message, fx: &mut Fx<'_>) {
+        let uid = fx.incarnation();
+        match (body, &mut self.cluster) {
+            (Message::Heartbeat { from_uid }, Some(cluster))
+                if cluster.membership.has_removed(from, from_uid) =>
+            {
+                fx.send(from, Message::Quarantined { to_uid: from_uid });
+            }
+            (Message::Heartbeat { .. }, _) => {
+                fx.send(from, Message::HeartbeatResponse { from_uid: uid });
+            }
+            (Message::HeartbeatResponse { from_uid }, Some(cluster)) => {
+                cluster.heartbeats.receive(from, from_uid, fx);
+            }
+            (Message::Quarantined { to_uid }, _) if to_uid == uid && fx.config().has_resolver() => {
+                self.status = Status::Removed;
+            }
+            (Message::Gossip { from_uid, to_uid, body }, Some(cluster)) if to_uid == uid => {
+                cluster.receive(from, from_uid, body, fx);
+            }
+            (Message::Join { from_uid, .. }, Some(cluster)) if self.status == Status::Up => {
+                cluster.admit(from, from_uid, fx);
+            }
+            (Message::Join { from_uid, round }, None) if from == NodeId(0) => {
+                fx.send(from, Message::NotMember { from_uid: uid, to_uid: from_uid, round });
+            }
+            (Message::Welcome { to_uid, membership }, None) if to_uid == uid => {
+                self.cluster = Some(Cluster::new(membership, fx));
+            }
+            (Message::NotMember { from_uid, to_uid, round }, None)
+                if (to_uid, round) == (uid, self.bootstrap.round) =>
+            {
+                self.cluster =
+                    self.bootstrap.record(from, from_uid).map(|table| Cluster::new(table, fx));
+                fx.count("clusters_formed", self.cluster.is_some().into());
+            }
+            (Message::Identify, _) if self.singleton.is_some() => {
+                fx.send(from, Message::ActorIdentity { from_uid: uid });
+            }
+            (Message::ActorIdentity { from_uid }, _) => self.proxy.identified((from, from_uid), fx),
+            (Message::Envelope { to_uid, envelope }, _) => match &mut self.singleton {
+                Some(actor) if to_uid == uid => actor.enqueue(envelope, fx),
+                _ => dead_letters("no actor", 1, fx),
+            },
+            (Message::Reply((to_uid, sequence)), _) if to_uid == uid => {
+                self.proxy.replied(sequence, fx);
+            }
+            _ => {}
+        }
+    }
+
+    fn tick(&mut self, fx: &mut Fx<'_>) {
+        fx.arm(Timer::Tick, fx.config().gossip_interval);
+        let Some(cluster) = &mut self.cluster else {
+            for seed in fx.all(Role::Member) {
+                fx.send(
+                    seed,
+                    Message::Join { from_uid: fx.incarnation(), round: self.bootstrap.round },
+                );
+            }
+            return;
+        };
+        if self.status >= Status::Down {
+            self.ticks_while_down += 1;
+            if self.ticks_while_down < SHUTDOWN_TICKS && !cluster.outdated_peers(fx.me()).is_empty()
+            {
+                return cluster.gossip(fx);
+            }
+            fx.count("members_downed", 1);
+            return fx.exit("this member was downed");
+        }
+        cluster.tick(fx);
+        self.proxy.identify(fx);
+        if cluster.is_leader(fx.me()) {
+            let members = cluster.membership.through(Status::Down).count();
+            fx.max_level_of(&"members".into(), "Cluster view (members)", members as u64);
+            fx.max_level_of(
+                &"unreachable".into(),
+                "Cluster view (members)",
+                cluster.reachability.count() as u64,
+            );
+        }
+    }
+
+    fn manage_singleton(&mut self, fx: &mut Fx<'_>) {
+        let Some(cluster) = &self.cluster else { return };
+        let (own, oldest) = (cluster.membership.get(fx.me()), cluster.membership.oldest());
+        self.status = self.status.max(own.status);
+        self.proxy.follow(oldest);
+        if self.status != Status::Up || oldest != Some((fx.me(), own.uid)) {
+            if let Some(mut actor) = self.singleton.take() {
+                actor.stop(fx);
+            }
+        } else if self.singleton.is_none() && fx.now() >= cluster.margin_ends {
+            self.singleton = Some(Actor::new(self.name.clone(), fx));
+        }
+    }
+
+    pub(super) fn status(&self) -> &'static str {
+        match self.status {
+            _ if self.singleton.is_some() => "singleton",
+            Status::Joining => "joining",
+            Status::Up => "up",
+            Status::Down | Status::Removed => "downed",
+        }
+    }
+
+    pub(super) fn view(&self, view: &mut View) {
+        if let Some(cluster) = &self.cluster {
+            let members = cluster.membership.through(Status::Down).map(|(node, entry)| {
+                let mark =
+                    if cluster.reachability.is_unreachable(node) { " (unreachable)" } else { "" };
+                format!("{node:?} {:?}{mark}", entry.status)
+            });
+            view.field("members", Vec::from_iter(members).join(", "));
+        }
+        self.proxy.view(view);
+        if let Some(actor) = &self.singleton {
+            actor.view(view);
+        }
+    }
+}

@@ -1,0 +1,111 @@
+//! The guarantees of sessions, locks and discovery. The history checker covers the key-value store.
+
+use std::collections::BTreeMap;
+
+use rehearsal_protocols_common::events::consensus::Event::Restored;
+use rehearsal_sim::authoring::{Checked, Checks};
+use rehearsal_sim::holds;
+use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::time::{LocalTime, SimTime};
+
+use super::{Consul, Event};
+
+const SESSIONS: &str = "Consul documentation, Sessions";
+
+pub(super) fn register(checks: &mut Checks<Consul>) {
+    checks
+        .events(
+            "one_session_per_grant",
+            "each grant of the lock is used by one session",
+            |holders: &mut BTreeMap<u64, u64>, note, _| {
+                let Event::LockAcquired(id, lock) = *note.event else { return Checked::Skipped };
+                let first = *holders.entry(lock.modify_index).or_insert(id);
+                holds!(first == id, "sessions {first} and {id} both hold lock index {}", lock.index)
+            },
+        )
+        .cite(SESSIONS);
+    checks
+        .events(
+            "holders_write_in_order",
+            "the store accepts no write from a lock holder after a write from its successor",
+            |latest: &mut u64, note, _| {
+                let Event::Written(index) = *note.event else { return Checked::Skipped };
+                *latest = index.max(*latest);
+                holds!(
+                    index == *latest,
+                    "{:?} accepted a write from a former lock holder (modify index {index}) after \
+                     one from its successor ({latest})",
+                    note.node
+                )
+            },
+        )
+        .cite("Burrows, The Chubby lock service, OSDI 2006, section 2.4");
+    checks
+        .events(
+            "checked_before_discovery",
+            "discovery returns only instances that have passed a health check",
+            |passed: &mut Vec<NodeId>, note, _| match *note.event {
+                Event::CheckPassed(app) if !passed.contains(&app) => {
+                    passed.push(app);
+                    Checked::Skipped
+                }
+                Event::Discovered(app) => {
+                    holds!(passed.contains(&app), "{app:?} was discovered before it passed a check")
+                }
+                _ => Checked::Skipped,
+            },
+        )
+        .cite("Consul documentation, Checks: initial health check status");
+    register_timing(checks);
+}
+
+fn register_timing(checks: &mut Checks<Consul>) {
+    checks
+        .events(
+            "lock_delay_observed",
+            "a leader admits no acquire within `lock_delay` of invalidating the holder's session",
+            |revoked: &mut BTreeMap<u64, u64>, note, cluster| {
+                let server = note.node.0.into();
+                match (note.event, revoked.get(&server)) {
+                    (Event::Raft(Restored { .. }), _) => _ = revoked.remove(&server),
+                    (Event::LockRevoked(now), _) => _ = revoked.insert(server, now.0),
+                    (Event::AcquireProposed(now), Some(since)) => {
+                        let (waited, delay) =
+                            (now.since(LocalTime(*since)), cluster.config().lock_delay);
+                        return holds!(
+                            waited >= delay,
+                            "{:?} admitted an acquire {waited} into a lock-delay of {delay}",
+                            note.node
+                        );
+                    }
+                    _ => {}
+                }
+                Checked::Skipped
+            },
+        )
+        .cite(SESSIONS);
+    checks
+        .events(
+            "ttl_is_lower_bound",
+            "a session does not expire within its TTL of a renewal by the current leader",
+            |(current, renewed): &mut (u64, BTreeMap<u64, u64>), note, cluster| {
+                match *note.event {
+                    Event::LeaderEstablished { term } => *current = term.max(*current),
+                    Event::SessionRenewed { id, term } if term == *current => {
+                        renewed.insert(id, note.at.0);
+                    }
+                    Event::SessionExpired { id, term } if term == *current => {
+                        let age = note.at.since(SimTime(renewed.remove(&id).unwrap_or(0)));
+                        let ttl = cluster.config().session_ttl;
+                        return holds!(
+                            age >= ttl,
+                            "session {id} expired {age} into a TTL of {ttl}"
+                        );
+                    }
+                    _ => {}
+                }
+                Checked::Skipped
+            },
+        )
+        .cite(SESSIONS);
+}

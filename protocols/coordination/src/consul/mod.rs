@@ -1,0 +1,166 @@
+//! One Consul datacenter: a key-value store, a service catalog and sessions, on Raft and SWIM.
+//!
+//! ```text
+//!   app --HTTP--> client agent --RPC--> any server --forwards--> leader
+//!    |  <--check--     '------- Serf gossip ------'
+//!    '--write with the lock index--> store
+//! ```
+
+mod agent;
+mod app;
+mod bugs;
+mod checks;
+mod config;
+mod leader;
+mod lock;
+mod message;
+mod replica;
+mod serf;
+mod server;
+mod state;
+mod store;
+
+use rehearsal_protocols_common::disk::DAMAGED;
+use rehearsal_sim::assessment::Assessment;
+use rehearsal_sim::authoring::{Checks, KeyValueService};
+use rehearsal_sim::declare;
+use rehearsal_sim::effects::Effects;
+use rehearsal_sim::protocol::{
+    self, Boot, Input, NodeId, Probe, Protocol, Reach, RoleInfo, Standing,
+};
+use rehearsal_sim::view::View;
+
+use self::message::{Event, Message, Record, Timer};
+
+type Fx<'a> = Effects<'a, Consul>;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Role {
+    Server,
+    Client,
+    App,
+    Store,
+}
+
+impl protocol::Role for Role {
+    const ALL: &'static [(Role, RoleInfo)] = &[
+        (Role::Server, RoleInfo::new("server", "servers", 3)),
+        (Role::Client, RoleInfo::new("client", "clients", 3).called()),
+        (Role::App, RoleInfo::new("app", "apps", 3)),
+        (Role::Store, RoleInfo::new("store", "stores", 1)),
+    ];
+}
+
+/// Assigns the nodes of one role to those of another in round-robin order.
+fn assignments(from: Role, to: Role, fx: &Fx<'_>) -> Vec<(NodeId, NodeId)> {
+    fx.all(from).zip(Vec::from_iter(fx.all(to)).into_iter().cycle()).collect()
+}
+
+/// The node of role `to` that this node is assigned to.
+fn assigned(to: Role, fx: &Fx<'_>) -> NodeId {
+    let mut pairs = assignments(fx.role_of(fx.me()), to, fx).into_iter();
+    pairs.find(|(node, _)| *node == fx.me()).expect("the role has a node").1
+}
+
+#[derive(Debug)]
+pub(crate) enum Consul {
+    Server(Box<server::Server>),
+    Client(Box<agent::Agent>),
+    App(app::App),
+    Store(store::Store),
+}
+
+impl Protocol for Consul {
+    declare!(
+        "consul",
+        "Consul: service discovery, a key-value store, sessions and locks, on Raft and SWIM.",
+        Config = config::Config,
+        Role = Role,
+        Service = KeyValueService,
+        Message = Message,
+        Timer = Timer,
+        Record = Record,
+        Event = Event,
+        Bug = bugs::Bug,
+    );
+    const CHECKS: Option<fn(&mut Checks<Self>)> = Some(checks::register);
+    const RANKS: &'static [&'static str] = &["follower", "candidate", "leader", DAMAGED];
+    const METRICS: &'static [&'static str] = &[
+        "elections",
+        "rpc_retries",
+        "session_expiry_ns",
+        "locks_acquired",
+        "lock_handover_ns",
+        "store_writes",
+        "service_calls",
+        "service_calls_failed",
+    ];
+    const PROBES: &'static [Probe] = &[
+        Probe {
+            name: "nodes_failed",
+            sentence: "the leader marks a node's serfHealth check critical",
+        },
+        Probe { name: "sessions_expired", sentence: "a session's TTL runs out" },
+        Probe { name: "locks_lost", sentence: "a holder stops without having released the lock" },
+        Probe {
+            name: "lock_delay_rejections",
+            sentence: "an acquire is rejected during a lock-delay",
+        },
+        Probe { name: "writes_fenced", sentence: "the store rejects a write from a former holder" },
+    ];
+    const KEY_FIGURES: &'static [(&'static str, &'static str)] = &[
+        ("elections", "elections won"),
+        ("nodes_failed", "nodes marked failed"),
+        ("locks_acquired", "locks acquired"),
+        ("lock_handover_ns", "longest lock hand-over"),
+        ("writes_fenced", "writes fenced"),
+        ("service_calls_failed", "failed service calls"),
+    ];
+
+    fn boot(boot: Boot<'_, Self>, fx: &mut Fx<'_>) -> Self {
+        match boot.role {
+            Role::Server => Self::Server(Box::new(server::Server::new(boot.disk, fx))),
+            Role::Client => Self::Client(Box::new(agent::Agent::new(fx))),
+            Role::App => Self::App(app::App::new(fx)),
+            Role::Store => Self::Store(store::Store::new(boot.disk, fx)),
+        }
+    }
+
+    fn step(&mut self, input: Input<Self>, fx: &mut Fx<'_>) {
+        match self {
+            Self::Server(server) => server.step(input, fx),
+            Self::Client(agent) => agent.step(input, fx),
+            Self::App(app) => app.step(&input, fx),
+            Self::Store(store) => store.step(&input, fx),
+        }
+    }
+
+    fn standing(&self) -> Standing {
+        if let Self::Server(server) = self { server.replica.status() } else { Standing::NONE }
+    }
+
+    fn view(&self, view: &mut View) {
+        match self {
+            Self::Server(server) => server.replica.view(view),
+            Self::Client(agent) => agent.view(view),
+            Self::App(app) => app.view(view),
+            Self::Store(store) => view.field("highest lock index", store.highest),
+        }
+    }
+
+    fn missing_quorum(reach: &Reach<'_, Self>) -> Option<String> {
+        reach.missing_majority_without(Role::Server, DAMAGED)
+    }
+
+    fn assess(_: &config::Config, run: &mut Assessment) {
+        for (name, reason) in [
+            ("session_expiry_ns", "no session expired"),
+            ("lock_handover_ns", "the lock never changed hands"),
+        ] {
+            match run.metric(&format!("{name}_max")) {
+                0 => run.unchecked(&[name], reason),
+                longest => run.set_metric(name, longest.unsigned_abs()),
+            }
+        }
+    }
+}

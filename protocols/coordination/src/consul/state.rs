@@ -1,0 +1,246 @@
+//! The replicated state machine: keys, the catalog, sessions and the lock.
+
+use rehearsal_protocols_common::digest;
+use rehearsal_protocols_common::kv::{self, KeyValue};
+use rehearsal_protocols_common::machine::Machine;
+use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::service::{Ask, Operation, Sequential, Service};
+
+use super::config::Behavior;
+
+pub(super) type SessionId = u64;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum Request {
+    Kv(kv::Operation),
+    Register(Instance),
+    SerfHealth {
+        node: NodeId,
+        is_alive: bool,
+    },
+    HealthyInstances,
+    /// `node` is the agent whose `serfHealth` check the session depends on.
+    CreateSession {
+        node: Option<NodeId>,
+        behavior: Behavior,
+    },
+    RenewSession(SessionId),
+    DestroySession(SessionId),
+    /// The leader sets `revocations` to the count for which it has checked the lock-delay.
+    Acquire {
+        id: SessionId,
+        revocations: u32,
+    },
+    Release(SessionId),
+    /// A blocking query: reads the lock once its modify index has reached this value.
+    WatchLock(u64),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum Response {
+    Kv(kv::Reply),
+    Instances(Vec<NodeId>),
+    Session(SessionId),
+    InvalidSession(SessionId),
+    Lock(Lock),
+    Done,
+    Error,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) struct Instance {
+    pub(super) app: NodeId,
+    pub(super) node: NodeId,
+    pub(super) is_passing: bool,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) struct Lock {
+    pub(super) holder: Option<SessionId>,
+    /// `LockIndex`: the acquisitions since the key was created.
+    pub(super) index: u64,
+    pub(super) modify_index: u64,
+    /// How often a holder's session was invalidated. Each time starts a lock-delay.
+    pub(super) revocations: u32,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Session {
+    pub(super) id: SessionId,
+    node: Option<NodeId>,
+    behavior: Behavior,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(crate) struct State {
+    keys: KeyValue,
+    instances: Vec<Instance>,
+    /// The nodes whose `serfHealth` check is critical.
+    pub(super) failed: Vec<NodeId>,
+    /// Valid sessions, in order of their IDs.
+    pub(super) sessions: Vec<Session>,
+    last_session: SessionId,
+    pub(super) lock: Lock,
+}
+
+impl State {
+    pub(super) fn has_session(&self, id: SessionId) -> bool {
+        self.sessions.binary_search_by_key(&id, |session| session.id).is_ok()
+    }
+
+    pub(super) fn healthy(&self) -> impl Iterator<Item = NodeId> {
+        let is_healthy = |one: &&Instance| one.is_passing && !self.failed.contains(&one.node);
+        self.instances.iter().filter(is_healthy).map(|instance| instance.app)
+    }
+
+    fn invalidate(&mut self, matches: &dyn Fn(&Session) -> bool) {
+        for session in self.sessions.extract_if(.., |session| matches(session)) {
+            if self.lock.holder == Some(session.id) {
+                self.lock.set_holder(None);
+                self.lock.revocations += 1;
+                if session.behavior == Behavior::Delete {
+                    self.lock.index = 0;
+                }
+            }
+        }
+    }
+}
+
+impl Lock {
+    fn set_holder(&mut self, holder: Option<SessionId>) {
+        self.holder = holder;
+        self.index += u64::from(holder.is_some());
+        self.modify_index += 1;
+    }
+}
+
+impl Machine for State {
+    type Service = Self;
+    const RAFT: &'static str = "consul-state";
+    const MULTI_PAXOS: &'static str = Self::RAFT;
+
+    fn apply(&mut self, request: &Request) -> Response {
+        match *request {
+            Request::Kv(operation) => return Response::Kv(self.keys.apply(&operation)),
+            Request::Register(instance) => {
+                self.instances.retain(|other| other.app != instance.app);
+                self.instances.push(instance);
+            }
+            Request::SerfHealth { node, is_alive } => {
+                self.failed.retain(|other| *other != node);
+                if !is_alive {
+                    self.failed.push(node);
+                    self.invalidate(&|session| session.node == Some(node));
+                }
+            }
+            Request::CreateSession { node: Some(node), .. } if self.failed.contains(&node) => {
+                return Response::Error;
+            }
+            Request::CreateSession { node, behavior } => {
+                self.last_session += 1;
+                self.sessions.push(Session { id: self.last_session, node, behavior });
+                return Response::Session(self.last_session);
+            }
+            Request::DestroySession(id) => self.invalidate(&|session| session.id == id),
+            Request::Acquire { id, .. } if !self.has_session(id) => {
+                return Response::InvalidSession(id);
+            }
+            Request::Acquire { id, revocations } => {
+                if self.lock.holder.is_none() && self.lock.revocations == revocations {
+                    self.lock.set_holder(Some(id));
+                }
+                return Response::Lock(self.lock);
+            }
+            Request::Release(id) if self.lock.holder == Some(id) => self.lock.set_holder(None),
+            _ => {}
+        }
+        self.read(request).unwrap_or(Response::Done)
+    }
+
+    fn read(&self, request: &Request) -> Option<Response> {
+        match request {
+            Request::Kv(operation) => self.keys.read(operation).map(Response::Kv),
+            Request::HealthyInstances => Some(Response::Instances(self.healthy().collect())),
+            Request::WatchLock(_) => Some(Response::Lock(self.lock)),
+            _ => None,
+        }
+    }
+
+    /// Raft adds the sender and serial number, which identify the other requests.
+    fn digest(request: &Request) -> u64 {
+        if let Request::Kv(operation) = request {
+            KeyValue::digest(operation)
+        } else {
+            digest::EMPTY
+        }
+    }
+
+    fn snapshot_size(&self) -> u64 {
+        self.keys.snapshot_size() + 64 * (1 + self.instances.len() + self.sessions.len()) as u64
+    }
+}
+
+// Raft requires a service, although only the outer protocol's operations form a history.
+impl Service for State {
+    type Operation = Request;
+    type Reply = Response;
+    type Model = Request;
+
+    fn compose(ask: &Ask) -> Request {
+        Request::Kv(kv::KeyValueService::compose(ask))
+    }
+}
+
+impl Operation for Request {
+    const KINDS: &'static [&'static str] = &["rpc"];
+    fn kind(&self) -> usize {
+        0
+    }
+    fn object(&self) -> u64 {
+        0
+    }
+}
+
+impl Sequential for Request {
+    type Operation = Request;
+    type Reply = Response;
+    type State = Vec<Request>;
+
+    fn initial() -> Vec<Request> {
+        Vec::new()
+    }
+
+    fn apply(log: &Vec<Request>, request: &Request) -> (Vec<Request>, Response) {
+        let mut state = State::default();
+        for earlier in log {
+            state.apply(earlier);
+        }
+        ([log, &[*request][..]].concat(), state.apply(request))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failed_node_loses_its_lock_and_cannot_create_sessions() {
+        for (behavior, next_index) in [(Behavior::Release, 2), (Behavior::Delete, 1)] {
+            let (mut state, node) = (State::default(), NodeId(3));
+            let create = Request::CreateSession { node: Some(node), behavior };
+            let acquire = |id, revocations| Request::Acquire { id, revocations };
+            let unchecked = Request::CreateSession { node: None, behavior };
+            for request in [create, unchecked, acquire(1, 0), acquire(2, 0), Request::Release(2)] {
+                state.apply(&request);
+            }
+            assert_eq!(state.lock.holder, Some(1));
+            state.apply(&Request::SerfHealth { node, is_alive: false });
+            assert_eq!(state.apply(&create), Response::Error);
+            assert_eq!(state.apply(&acquire(1, 1)), Response::InvalidSession(1));
+            state.apply(&acquire(2, 0));
+            assert_eq!(state.lock.holder, None, "the lock-delay was not checked");
+            state.apply(&acquire(2, 1));
+            assert_eq!((state.lock.holder, state.lock.index), (Some(2), next_index));
+        }
+    }
+}
