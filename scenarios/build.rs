@@ -10,6 +10,7 @@ use std::{env, fs, io};
 const TOPICS: &[&str] = &[
     "akka",
     "bank",
+    "cassandra",
     "chandy-lamport",
     "clock-sync",
     "clocks",

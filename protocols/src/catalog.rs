@@ -34,6 +34,7 @@ static ENTRIES: [Entry; 27] = [
     coordination::TRANSACTIONS,
     storage::COUNTER,
     storage::HADOOP,
+    storage::CASSANDRA,
     coordination::CONTROLLER,
     coordination::ZOOKEEPER,
     coordination::CONSUL,

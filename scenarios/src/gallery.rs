@@ -14,6 +14,7 @@ pub const BUILT_IN: &str = concat!(
     include_str!("../gallery/raft.toml"),
     include_str!("../gallery/consul.toml"),
     include_str!("../gallery/akka.toml"),
+    include_str!("../gallery/cassandra.toml"),
     include_str!("../gallery/kafka.toml"),
     include_str!("../gallery/streams.toml"),
     include_str!("../gallery/pipeline.toml"),

@@ -5,6 +5,7 @@
 //! `REHEARSAL_REWRITE=1` regenerates golden files.
 
 mod architecture;
+mod cassandra;
 mod connections;
 mod determinism;
 #[cfg(unix)]

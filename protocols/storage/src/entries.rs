@@ -12,3 +12,5 @@ pub static COUNTER: Entry = Entry::of::<crate::counter::Counter>();
 pub static DISASTER_RECOVERY: Entry = Entry::of::<crate::disaster_recovery::DisasterRecovery>();
 /// The `hadoop` protocol.
 pub static HADOOP: Entry = Entry::of::<crate::hadoop::Hadoop>();
+/// The `cassandra` protocol.
+pub static CASSANDRA: Entry = Entry::of::<crate::cassandra::Cassandra>();

@@ -1,5 +1,8 @@
 //! Replicated storage for rehearsal: primary-backup, chain replication and ABD.
 
+// Only the catalog entry uses the protocol, and unit tests omit the entries.
+#[cfg_attr(test, allow(dead_code))]
+mod cassandra;
 pub mod counter;
 #[cfg_attr(test, allow(dead_code))]
 mod hadoop;

@@ -1,0 +1,33 @@
+//! Checks that the proposals chosen for a key form one chain in ballot order.
+
+use rehearsal_protocols_common::ballot::Ballot;
+use rehearsal_sim::invariant::{Breach, Monitor, Note};
+
+use super::{Cell, Event, KeyMap, violation};
+
+/// For each key, the ballot, base and proposal of every decision, sorted by ballot.
+#[derive(Default)]
+pub(super) struct Agreement(KeyMap<Vec<(Ballot, Cell, Cell)>>);
+
+impl Monitor<Event> for Agreement {
+    fn kinds(&self) -> &'static [&'static str] {
+        &["Chosen"]
+    }
+
+    fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
+        let Event::Chosen { key, ballot, base, proposal } = *note.event else { return Ok(()) };
+        let chain = self.0.entry(key);
+        let index = chain.partition_point(|(other, ..)| *other <= ballot);
+        chain.insert(index, (ballot, base, proposal));
+        for pair in chain[index.saturating_sub(1)..].windows(2).take(2) {
+            let ((_, _, chosen), (_, base, _)) = (pair[0], pair[1]);
+            if chosen.supersedes(&base) {
+                let message = format!(
+                    "{chosen:?} was chosen for {key:?}, but a higher ballot built on the older {base:?}"
+                );
+                return violation(note.node, message);
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,137 @@
+//! Tracks every replica's rows, to check repairs and to count the rows that differ at the end.
+
+use rehearsal_sim::assessment::Assessment;
+use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Monitor, Note};
+
+use super::{Event, Key, KeyMap, NodeId, Row, Rows, violation};
+
+struct Session {
+    id: u64,
+    initiator: NodeId,
+    positions: [NodeId; 2],
+    /// The merge of both replicas' rows when the repair began.
+    expected: Rows,
+}
+
+pub(super) struct Convergence {
+    cluster: Cluster,
+    /// For each key, the ring position and row of each replica.
+    keys: KeyMap<Vec<(NodeId, Row)>>,
+    /// The ring position of each server.
+    positions: Vec<NodeId>,
+    /// Whether the data at each ring position is unreadable.
+    is_damaged: Vec<bool>,
+    /// The latest repair of each initiator.
+    sessions: Vec<Session>,
+    examined: u64,
+}
+
+impl Convergence {
+    pub(super) fn new(cluster: &Cluster) -> Convergence {
+        Convergence {
+            cluster: cluster.clone(),
+            keys: KeyMap::default(),
+            positions: (0..).map(NodeId).take(cluster.voters).collect(),
+            is_damaged: vec![false; cluster.voters],
+            sessions: Vec::new(),
+            examined: 0,
+        }
+    }
+
+    fn store(&mut self, position: NodeId, key: Key, row: &Row) {
+        if let Some(replica) = self.keys.entry(key).iter_mut().find(|(at, _)| *at == position) {
+            replica.1 = row.clone();
+        }
+    }
+
+    fn recover(&mut self, position: NodeId, rows: &Rows) {
+        self.is_damaged[position.index()] = false;
+        self.sessions.retain(|session| !session.positions.contains(&position));
+        for (_, replicas) in self.keys.iter_mut() {
+            replicas
+                .iter_mut()
+                .filter(|(at, _)| *at == position)
+                .for_each(|(_, row)| *row = Row::Empty);
+        }
+        rows.iter().for_each(|(key, row)| self.store(position, *key, row));
+    }
+
+    fn start_repair(&mut self, id: u64, initiator: NodeId, positions: [NodeId; 2]) {
+        let mut expected = Vec::new();
+        for (key, replicas) in self.keys.iter() {
+            let mut pair = replicas.iter().filter(|(at, _)| positions.contains(at));
+            if let (Some((_, first)), Some((_, second))) = (pair.next(), pair.next()) {
+                let mut row = first.clone();
+                row.merge(second);
+                expected.push((*key, row));
+            }
+        }
+        self.sessions.retain(|session| session.initiator != initiator);
+        self.sessions.push(Session { id, initiator, positions, expected });
+    }
+
+    fn finish_repair(&mut self, session: &Session) -> Result<(), Breach> {
+        for (key, expected) in &session.expected {
+            self.examined += 1;
+            let replicas = self.keys.entry(*key).iter();
+            for (position, row) in replicas.filter(|(at, _)| session.positions.contains(at)) {
+                if let Some(cell) = expected.cells().iter().find(|cell| row.lacks(cell)) {
+                    let name = self.cluster.name(*position);
+                    return violation(
+                        *position,
+                        format!("{name} lacks {cell:?} in {key:?} after a repair"),
+                    );
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Monitor<Event> for Convergence {
+    fn kinds(&self) -> &'static [&'static str] {
+        &["Placed", "Stored", "Purged", "Recovered", "Damaged", "RepairStarted", "RepairFinished"]
+    }
+
+    fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
+        let position = self.positions[note.node.index()];
+        match *note.event {
+            Event::Stored { key, ref row } => self.store(position, key, row),
+            Event::Placed { key, ref replicas } if self.keys.entry(key).is_empty() => {
+                *self.keys.entry(key) = replicas.iter().map(|at| (*at, Row::Empty)).collect();
+            }
+            Event::Purged { .. } => {
+                self.sessions.retain(|session| !session.positions.contains(&position));
+            }
+            Event::Recovered { position, ref rows } => {
+                self.positions[note.node.index()] = position;
+                self.recover(position, rows);
+            }
+            Event::Damaged => self.is_damaged[position.index()] = true,
+            Event::RepairStarted { id, peer } => self.start_repair(id, note.node, [position, peer]),
+            Event::RepairFinished { id, initiator } => {
+                let is_it = |session: &Session| (session.id, session.initiator) == (id, initiator);
+                if let Some(index) = self.sessions.iter().position(is_it) {
+                    let session = self.sessions.swap_remove(index);
+                    return self.finish_repair(&session);
+                }
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn examined(&self) -> Option<Evidence> {
+        Some(Evidence::new(self.examined, "compared rows"))
+    }
+
+    fn finish(&mut self, run: &mut Assessment) -> Result<(), Breach> {
+        let divergent = self.keys.iter().filter(|(_, replicas)| {
+            let readable = replicas.iter().filter(|(at, _)| !self.is_damaged[at.index()]);
+            let mut rows = readable.map(|(_, row)| row.without_tombstones());
+            rows.next().is_some_and(|first| rows.any(|row| row != first))
+        });
+        run.set_metric("divergent_rows", divergent.count() as u64);
+        Ok(())
+    }
+}

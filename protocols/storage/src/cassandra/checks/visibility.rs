@@ -1,0 +1,155 @@
+//! Compares each operation with the writes acknowledged before it began, to measure staleness in
+//! versions and in time (Bailis et al., *Probabilistically Bounded Staleness*, VLDB 2012).
+
+use rehearsal_sim::assessment::Assessment;
+use rehearsal_sim::invariant::{Breach, Evidence, Monitor, Note};
+use rehearsal_sim::time::{SimTime, Span};
+
+use super::{CallId, Cell, Event, Key, KeyMap, Row, violation};
+use crate::cassandra::service::Table;
+
+/// Metrics that count the reads that missed at least this many versions.
+const BEHIND: [(usize, &str); 6] = [
+    (0, "reads"),
+    (1, "stale_reads"),
+    (2, "reads_2_behind"),
+    (3, "reads_3_behind"),
+    (5, "reads_5_behind"),
+    (10, "reads_10_behind"),
+];
+
+#[derive(Default)]
+struct History {
+    /// For each column in order, its acknowledged versions. Both times and timestamps increase.
+    columns: Vec<(u64, Vec<Version>)>,
+    /// The event number of the last acknowledgement, until a read has followed it.
+    unread: Option<u64>,
+    /// Some replica has purged the tombstones below this timestamp.
+    purged_before: u64,
+}
+
+struct Version {
+    /// The event number and time of the acknowledgement.
+    nth: u64,
+    at: SimTime,
+    cell: Cell,
+}
+
+/// The versions acknowledged before an event.
+fn before(versions: &[Version], nth: u64) -> &[Version] {
+    &versions[..versions.iter().rposition(|version| version.nth < nth).map_or(0, |last| last + 1)]
+}
+
+#[derive(Default)]
+pub(super) struct Visibility {
+    keys: KeyMap<History>,
+    /// The event number and time at which each call reached its coordinator.
+    starts: Vec<(u64, SimTime)>,
+    allows_stale_reads: bool,
+    examined: u64,
+    behind: [u64; BEHIND.len()],
+    first_reads: u64,
+    stale_first_reads: u64,
+    longest_staleness: Span,
+    resurrected_reads: u64,
+    shadowed_writes: u64,
+}
+
+impl Visibility {
+    fn start(&mut self, call: CallId) -> &mut (u64, SimTime) {
+        let index = usize::try_from(call.0).expect("calls fit in memory");
+        if index >= self.starts.len() {
+            self.starts.resize(index + 64, (0, SimTime::ZERO));
+        }
+        &mut self.starts[index]
+    }
+
+    fn on_write(&mut self, call: CallId, key: Key, cell: Cell, note: &Note<'_, Event>) {
+        let (started, _) = *self.start(call);
+        let History { columns, unread, .. } = self.keys.entry(key);
+        *unread = Some(note.nth);
+        let index = columns.partition_point(|(column, _)| *column < cell.column);
+        if columns.get(index).is_none_or(|(column, _)| *column != cell.column) {
+            columns.insert(index, (cell.column, Vec::new()));
+        }
+        let versions = &mut columns[index].1;
+        if versions.last().is_none_or(|last| cell.supersedes(&last.cell)) {
+            versions.push(Version { nth: note.nth, at: note.at, cell });
+        } else if let Some(earlier) = before(versions, started).last() {
+            let is_shadowed = key.table() == Table::Registers && earlier.cell.supersedes(&cell);
+            self.shadowed_writes += u64::from(is_shadowed);
+        }
+    }
+
+    /// Returns a missed write that the read was guaranteed to see.
+    fn on_read(&mut self, call: CallId, key: Key, row: &Row) -> Option<Cell> {
+        let (started, started_at) = *self.start(call);
+        let history = self.keys.entry(key);
+        let (mut behind, mut missed, mut is_resurrected) = (0, None, false);
+        for (_, versions) in &history.columns {
+            let versions = before(versions, started);
+            let Some(last) = versions.last().filter(|last| row.lacks(&last.cell)) else { continue };
+            let seen = versions.partition_point(|version| row.covers(&version.cell));
+            behind += versions.len() - seen;
+            missed = Some(last.cell);
+            is_resurrected |= last.cell.is_tombstone()
+                && last.cell.timestamp < history.purged_before
+                && row.get(last.cell.column).is_some_and(|cell| !cell.is_tombstone());
+            self.longest_staleness =
+                self.longest_staleness.max(started_at.since(versions[seen].at));
+        }
+        for (count, (versions, _)) in self.behind.iter_mut().zip(BEHIND) {
+            *count += u64::from(behind >= versions);
+        }
+        if history.unread.take_if(|nth| *nth < started).is_some() {
+            self.first_reads += 1;
+            self.stale_first_reads += u64::from(behind > 0);
+        }
+        self.resurrected_reads += u64::from(is_resurrected);
+        let is_guaranteed = !self.allows_stale_reads && history.purged_before == 0;
+        self.examined += u64::from(is_guaranteed);
+        missed.filter(|_| is_guaranteed)
+    }
+}
+
+impl Monitor<Event> for Visibility {
+    fn kinds(&self) -> &'static [&'static str] {
+        &["Started", "Read", "Acknowledged", "Purged", "StaleReadsAllowed"]
+    }
+
+    fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
+        match *note.event {
+            Event::Started { call, .. } => *self.start(call) = (note.nth, note.at),
+            Event::Acknowledged { call, key, ref row } => {
+                row.cells().iter().for_each(|cell| self.on_write(call, key, *cell, note));
+            }
+            Event::Read { call, key, ref row } => {
+                if let Some(cell) = self.on_read(call, key, row) {
+                    let message =
+                        format!("a read of {key:?} missed the acknowledged write {cell:?}");
+                    return violation(note.node, message);
+                }
+            }
+            Event::Purged { key, horizon } => self.keys.entry(key).purged_before = horizon,
+            Event::StaleReadsAllowed => self.allows_stale_reads = true,
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn examined(&self) -> Option<Evidence> {
+        Some(Evidence::new(self.examined, "reads"))
+    }
+
+    fn finish(&mut self, run: &mut Assessment) -> Result<(), Breach> {
+        for ((_, name), count) in BEHIND.into_iter().zip(self.behind) {
+            run.set_metric(name, count);
+        }
+        run.set_metric("first_reads", self.first_reads);
+        run.set_metric("stale_first_reads", self.stale_first_reads);
+        run.set_metric("longest_staleness_ns", self.longest_staleness.0);
+        run.set_metric("resurrected_reads", self.resurrected_reads);
+        run.set_metric("shadowed_writes", self.shadowed_writes);
+        Ok(())
+    }
+}

@@ -1,0 +1,182 @@
+//! Cassandra: leaderless replication with tunable consistency (DeCandia et al., *Dynamo*, SOSP 2007;
+//! Lakshman and Malik, *Cassandra*, LADIS 2009).
+//!
+//! Any server coordinates a request: it finds the key's replicas on the token ring and waits for as
+//! many as the consistency level requires. Replicas merge rows in any order with the same result, so
+//! hints, read repair and Merkle repair only have to deliver what a replica missed.
+
+mod bugs;
+mod checks;
+mod client;
+mod config;
+mod consistency;
+mod coordinator;
+mod hints;
+mod key_map;
+mod lwt;
+mod membership;
+mod message;
+mod repair;
+mod review;
+mod ring;
+mod row;
+mod server;
+mod service;
+mod storage;
+
+use rehearsal_protocols_common::disk;
+use rehearsal_sim::assessment::Assessment;
+use rehearsal_sim::authoring::ClientServer as Role;
+use rehearsal_sim::effects::Effects;
+use rehearsal_sim::history::CallId;
+use rehearsal_sim::protocol::{Boot, Input, Probe, Protocol, Reach, Standing};
+use rehearsal_sim::view::View;
+use rehearsal_sim::{declare, kinds};
+
+use self::bugs::Bug;
+use self::checks::Event;
+use self::client::Client;
+use self::message::Message;
+use self::server::Server;
+
+type Fx<'a> = Effects<'a, Cassandra>;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum Timer {
+    ClientTimeout(CallId),
+    Reconnect,
+    RequestTimeout(u64),
+    SpeculativeRetry(u64),
+    Gossip,
+    CommitLogSync,
+    Compaction,
+    Repair,
+    Replace,
+}
+kinds!(Timer {
+    ClientTimeout,
+    Reconnect,
+    RequestTimeout,
+    SpeculativeRetry,
+    Gossip,
+    CommitLogSync,
+    Compaction,
+    Repair,
+    Replace,
+});
+
+#[derive(Debug)]
+pub(crate) enum Cassandra {
+    Server(Box<Server>),
+    Client(Client),
+    /// A server with a corrupt commit log, which stays out of the cluster.
+    Damaged,
+}
+
+impl Protocol for Cassandra {
+    declare!(
+        "cassandra",
+        "A Dynamo-style store with tunable consistency, hints, repair, CRDTs and lightweight transactions.",
+        Config = config::Config,
+        Role = Role,
+        Service = service::Tables,
+        Message = Message,
+        Timer = Timer,
+        Record = storage::Record,
+        Event = Event,
+        Bug = Bug;
+        INVARIANTS = checks::INVARIANTS
+    );
+    const IS_CONNECTED: bool = true;
+    const RANKS: &'static [&'static str] = &[disk::DAMAGED];
+    const METRICS: &'static [&'static str] = &[
+        "reads",
+        "stale_reads",
+        "reads_2_behind",
+        "reads_3_behind",
+        "reads_5_behind",
+        "reads_10_behind",
+        "first_reads",
+        "stale_first_reads",
+        "longest_staleness_ns",
+        "resurrected_reads",
+        "shadowed_writes",
+        "divergent_rows",
+        "timeouts",
+        "speculative_retries",
+        "hints_stored",
+        "hints_dropped",
+        "tombstones_purged",
+        "cas_contentions",
+        "counter_max",
+        "marked_down",
+        "detection_ms_max",
+    ];
+    const KEY_FIGURES: &'static [(&'static str, &'static str)] = &[
+        ("stale_reads", "stale reads"),
+        ("longest_staleness_ns", "longest staleness"),
+        ("shadowed_writes", "writes lost to clock skew"),
+        ("divergent_rows", "divergent rows at the end"),
+        ("timeouts", "timeouts"),
+        ("unavailables", "unavailable errors"),
+        ("hints_delivered", "hints delivered"),
+        ("read_repairs", "read repairs"),
+    ];
+    const PROBES: &'static [Probe] = &[
+        Probe { name: "hints_delivered", sentence: "a replica acknowledged a hint" },
+        Probe { name: "read_repairs", sentence: "a read updated a stale replica" },
+        Probe { name: "rows_repaired", sentence: "a Merkle repair changed a row" },
+        Probe { name: "sloppy_writes", sentence: "a substitute accepted a write for a replica" },
+        Probe {
+            name: "unavailables",
+            sentence: "a coordinator refused a request for lack of live replicas",
+        },
+        Probe {
+            name: "unfinished_proposal",
+            sentence: "a lightweight transaction found an accepted proposal that was not committed",
+        },
+        Probe { name: "node_replaced", sentence: "a server took over another server's tokens" },
+    ];
+
+    fn boot(boot: Boot<'_, Self>, fx: &mut Fx<'_>) -> Self {
+        if boot.role == Role::Client {
+            return Self::Client(Client::new(fx));
+        }
+        let Some(records) = disk::restore(boot.disk, fx) else {
+            fx.note(Event::Damaged);
+            return Self::Damaged;
+        };
+        Self::Server(Box::new(Server::new(&records, fx)))
+    }
+
+    fn step(&mut self, input: Input<Self>, fx: &mut Fx<'_>) {
+        match self {
+            Self::Server(server) => server.step(input, fx),
+            Self::Client(client) => client.step(&input, fx),
+            Self::Damaged => {}
+        }
+    }
+
+    fn standing(&self) -> Standing {
+        if matches!(self, Self::Damaged) { disk::STANDING_ASIDE } else { Standing::NONE }
+    }
+
+    fn view(&self, view: &mut View) {
+        match self {
+            Self::Server(server) => server.view(view),
+            Self::Client(client) => client.view(view),
+            Self::Damaged => {}
+        }
+    }
+
+    fn missing_quorum(reach: &Reach<'_, Self>) -> Option<String> {
+        let reason = "a server is down or damaged, so some keys may have too few replicas";
+        disk::missing_server(reach, Role::Server).map(|_| reason.to_owned())
+    }
+
+    fn assess(config: &config::Config, run: &mut Assessment) {
+        run.warn_of("shadowed_writes", "acknowledged writes lost to clock skew");
+        run.warn_of("resurrected_reads", "reads of deleted data");
+        run.scheduled("node replacements", config.replace_after.into_iter());
+    }
+}

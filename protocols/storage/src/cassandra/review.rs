@@ -1,0 +1,182 @@
+//! Validates the settings, and randomizes them for swarm runs.
+
+use rehearsal_protocols_common::limits;
+use rehearsal_sim::protocol::{self, Remark};
+use rehearsal_sim::random::Stream;
+use rehearsal_sim::time::Span;
+
+use super::config::{CommitLogSync, Config, ReadRepair};
+use super::consistency::Level;
+
+/// Every server has its own ring, and a failure detector for each peer.
+const MAX_SERVERS: u64 = 1000;
+const MAX_RING_ENTRIES: u64 = 20_000_000;
+
+fn error(key: &'static str, problem: &str, help: &str) -> Remark {
+    Remark { is_error: true, key, message: format!("`{key}` {problem}"), help: help.to_owned() }
+}
+
+/// The keys whose values differ between two configurations.
+macro_rules! differing {
+    ($a:expr, $b:expr, $($key:ident),+) => {
+        [$(($a.$key != $b.$key).then_some(stringify!($key))),+].into_iter().flatten()
+    };
+}
+
+impl Config {
+    fn counts_below_minimum(&self) -> Vec<Remark> {
+        let counts = [
+            ("replication_factor", self.replication_factor, 1),
+            ("num_tokens", self.num_tokens, 1),
+            ("datacenters", self.datacenters, 1),
+            ("racks", self.racks, 1),
+            ("hinted_handoff_throttle_in_kb", self.hinted_handoff_throttle_in_kb, 1),
+            ("phi_convict_threshold", self.phi_convict_threshold, 5),
+        ];
+        let help = "remove the setting to use the default";
+        let too_low = counts.into_iter().filter(|(_, count, min)| count < min);
+        too_low.map(|(key, _, min)| error(key, &format!("must be at least {min}"), help)).collect()
+    }
+
+    fn ignored_settings(&self) -> Vec<Remark> {
+        let default = Config::default();
+        let mut remarks = Vec::new();
+        let mut warn = |key, help| {
+            remarks.push(Remark { is_error: false, ..error(key, "has no effect", help) });
+        };
+        if self.is_batch() && self.commitlog_sync_period != default.commitlog_sync_period {
+            warn("commitlog_sync_period", "set `commitlog_sync = \"periodic\"`");
+        }
+        if !self.hinted_handoff_enabled {
+            differing!(self, default, max_hint_window, hinted_handoff_throttle_in_kb)
+                .for_each(|key| warn(key, "set `hinted_handoff_enabled = true`"));
+        }
+        remarks
+    }
+}
+
+impl protocol::Config for Config {
+    const STARTER: Option<&'static str> = Some(include_str!("starter.toml"));
+
+    fn review(&self, _: Span) -> Vec<Remark> {
+        let mut remarks = self.counts_below_minimum();
+        if !remarks.is_empty() {
+            return remarks;
+        }
+        remarks.extend(self.ignored_settings());
+        for (key, period) in [
+            ("read_request_timeout", Some(self.read_request_timeout)),
+            ("write_request_timeout", Some(self.write_request_timeout)),
+            ("cas_contention_timeout", Some(self.cas_contention_timeout)),
+            ("client_timeout", Some(self.client_timeout)),
+            ("commitlog_sync_period", Some(self.commitlog_sync_period)),
+            ("compaction_interval", Some(self.compaction_interval)),
+            ("gossip_interval", Some(self.gossip_interval)),
+            ("repair_interval", self.repair_interval),
+        ] {
+            if period == Some(Span::ZERO) {
+                remarks.push(error(key, "cannot be zero", "use at least \"1ms\""));
+            }
+        }
+        for (key, level) in [
+            ("read_consistency", self.read_consistency),
+            ("write_consistency", self.write_consistency),
+        ] {
+            let (required, replicas) = (level.required(self), self.replicas());
+            if required > replicas {
+                let problem = format!("needs {required} replicas, but a key has {replicas}");
+                remarks.push(error(key, &problem, "lower it, or raise `replication_factor`"));
+            }
+        }
+        if self.read_consistency == Level::Any {
+            remarks.push(error("read_consistency", "cannot be ANY", "use \"ONE\""));
+        }
+        if self.sloppy_quorum && !self.hinted_handoff_enabled {
+            let help = "set `hinted_handoff_enabled = true`";
+            remarks.push(error("sloppy_quorum", "needs hinted handoff", help));
+        }
+        if self.replace_after.is_some() && self.coordinator_only_nodes == 0 {
+            let help = "set `coordinator_only_nodes = 1`";
+            remarks.push(error("replace_after", "needs a server without tokens", help));
+        }
+        remarks
+    }
+
+    fn review_cluster(&self, counts: &[u32]) -> Vec<Remark> {
+        let servers = counts[0];
+        let entries = [servers, servers, self.num_tokens];
+        let mut remarks = Vec::from_iter(
+            limits::product("cluster.servers", "servers", &[servers], MAX_SERVERS).or_else(|| {
+                limits::product("num_tokens", "ring entries", &entries, MAX_RING_ENTRIES)
+            }),
+        );
+        let owners = servers.saturating_sub(self.coordinator_only_nodes);
+        if owners < self.replicas().max(1) {
+            let problem = format!(
+                "needs {} servers with tokens, but the cluster has {owners}",
+                self.replicas()
+            );
+            remarks.push(error("replication_factor", &problem, "lower it, or add servers"));
+        } else if self.replace_after.is_some()
+            && !(servers - 1).is_multiple_of(self.datacenters * self.racks)
+        {
+            let problem = format!("needs n1 and n{servers} in the same datacenter and rack");
+            remarks.push(error("replace_after", &problem, "change the number of servers"));
+        }
+        remarks
+    }
+
+    fn review_beside(&self, common: &Config) -> Vec<Remark> {
+        let keys = differing!(
+            self,
+            common,
+            replication_factor,
+            read_consistency,
+            write_consistency,
+            num_tokens,
+            datacenters,
+            racks,
+            coordinator_only_nodes,
+            replace_after
+        );
+        keys.map(|key| error(key, "applies to the whole cluster", "set it in `[cassandra]`"))
+            .collect()
+    }
+
+    fn longest_wait(&self) -> Span {
+        self.client_timeout
+    }
+
+    fn vary(self, random: &mut Stream, _: Span) -> Config {
+        let (read_consistency, write_consistency) = match random.below(8) {
+            _ if self.read_consistency == Level::Serial => (Level::Serial, self.write_consistency),
+            0 => (Level::Count(1), Level::All),
+            1 => (Level::All, Level::LocalOne),
+            2 => (Level::LocalQuorum, Level::EachQuorum),
+            3 => (Level::LocalOne, Level::Any),
+            _ => (Level::Quorum, Level::Quorum),
+        };
+        let mut rarely = || random.below(5) == 0;
+        Config {
+            read_consistency,
+            write_consistency,
+            commitlog_sync: if rarely() { CommitLogSync::Periodic } else { self.commitlog_sync },
+            read_repair: if rarely() { ReadRepair::None } else { self.read_repair },
+            speculative_retry: if rarely() { Span::ZERO } else { self.speculative_retry },
+            sloppy_quorum: rarely() && self.hinted_handoff_enabled,
+            hybrid_clock: rarely(),
+            num_tokens: [1, 4, 16][random.index(3)],
+            ..self
+        }
+    }
+
+    fn vary_cluster(mut self, random: &mut Stream, servers: u32) -> Config {
+        let owners = servers.saturating_sub(self.coordinator_only_nodes).max(1);
+        self.replication_factor = self.replication_factor.min(owners);
+        if self.replace_after.is_none() {
+            self.racks = [1, 2, 3][random.index(3)];
+            self.datacenters = [1, 2][random.index(2)].min(owners / self.replication_factor);
+        }
+        self
+    }
+}

@@ -1,0 +1,186 @@
+//! A server's partitions, its commit log and compaction.
+
+use rehearsal_protocols_common::acceptor::AcceptorState;
+use rehearsal_sim::mutant;
+use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::view::View;
+
+use super::hints::Hint;
+use super::key_map::KeyMap;
+use super::message::Rows;
+use super::ring::{TokenRing, token};
+use super::row::{Cell, Row};
+use super::service::{Key, Table};
+use super::{Bug, Event, Fx, Server, Timer};
+
+#[derive(Clone, Debug)]
+pub(crate) enum Record {
+    Row(Key, Row),
+    Paxos(Key, AcceptorState<Cell>),
+    Hint(NodeId, Hint),
+    /// The replica has acknowledged all hints up to this ID.
+    HintsDelivered(NodeId, u64),
+    OwnsTokens(bool),
+}
+
+/// A server's state for one key, as a replica or only as a coordinator.
+#[derive(Debug, Default)]
+pub(super) struct Partition {
+    pub(super) token: u64,
+    pub(super) replicas: Vec<NodeId>,
+    pub(super) row: Row,
+    pub(super) paxos: AcceptorState<Cell>,
+    /// The increments that this process has coordinated.
+    pub(super) shard: u64,
+    is_unsynced: bool,
+}
+
+#[derive(Debug)]
+pub(super) struct Storage {
+    pub(super) ring: TokenRing,
+    partitions: KeyMap<Partition>,
+    /// Keys written since the last periodic sync.
+    unsynced: Vec<Key>,
+}
+
+/// Tombstones and hints with lower timestamps are older than `gc_grace_seconds`.
+pub(super) fn gc_horizon(fx: &Fx<'_>) -> u64 {
+    (fx.wall().0 / 1000).saturating_sub(u64::from(fx.config().gc_grace_seconds) * 1_000_000)
+}
+
+impl Storage {
+    pub(super) fn new(ring: TokenRing) -> Storage {
+        Storage { ring, partitions: KeyMap::default(), unsynced: Vec::new() }
+    }
+
+    pub(super) fn partition(&mut self, key: Key, fx: &mut Fx<'_>) -> &mut Partition {
+        let partition = self.partitions.entry(key);
+        if partition.replicas.is_empty() {
+            let distinct = mutant!(fx, Bug::ReplicasShareNode, true, false);
+            partition.token = token(&format!("{key:?}"));
+            partition.replicas = self.ring.replicas(partition.token, distinct, fx.config());
+            fx.note(Event::Placed { key, replicas: partition.replicas.clone() });
+        }
+        partition
+    }
+
+    /// The partitions that have data.
+    pub(super) fn stored(&self) -> impl Iterator<Item = &(Key, Partition)> {
+        self.partitions.iter().filter(|(_, partition)| partition.row != Row::Empty)
+    }
+
+    pub(super) fn rows(&self, include: &dyn Fn(&Partition) -> bool) -> Rows {
+        let included = self.stored().filter(|(_, partition)| include(partition));
+        included.map(|(key, partition)| (*key, partition.row.clone())).collect()
+    }
+
+    pub(super) fn sync(&mut self, fx: &mut Fx<'_>) {
+        fx.arm(Timer::CommitLogSync, fx.config().commitlog_sync_period);
+        while let Some(key) = self.unsynced.pop() {
+            let partition = self.partition(key, fx);
+            partition.is_unsynced = false;
+            fx.append(Record::Row(key, partition.row.clone()));
+        }
+    }
+
+    pub(super) fn snapshot(&self) -> Vec<Record> {
+        let mut records = Vec::new();
+        for (key, Partition { row, paxos, .. }) in self.partitions.iter() {
+            if *row != Row::Empty {
+                records.push(Record::Row(*key, row.clone()));
+            }
+            if *paxos != AcceptorState::default() {
+                records.push(Record::Paxos(*key, *paxos));
+            }
+        }
+        records
+    }
+
+    pub(super) fn view(&self, view: &mut View) {
+        let describe = |(key, partition): &(Key, Partition)| {
+            format!("{key:?}={:?}", key.table().reply(partition.row.value(key.table())))
+        };
+        view.field("first_rows", Vec::from_iter(self.stored().take(4).map(describe)).join(" "));
+        view.field("unsynced_rows", self.unsynced.len());
+        self.ring.view(view);
+    }
+}
+
+impl Server {
+    /// Merges a row into this replica and logs it. Returns whether the replica changed.
+    pub(super) fn apply(&mut self, key: Key, row: &Row, fx: &mut Fx<'_>) -> bool {
+        self.observe(row, fx);
+        let partition = self.storage.partition(key, fx);
+        let add_stored = |cell: Cell| {
+            let stored = partition.row.get(cell.column).map_or(0, |stored| stored.value);
+            Some(Cell { value: cell.value.saturating_add(stored), ..cell })
+        };
+        let row = match key.table() {
+            Table::Counters => {
+                mutant!(fx, Bug::CounterMergeAdds, row.clone(), row.filter_map(&add_stored))
+            }
+            _ => row.clone(),
+        };
+        if !partition.row.merge(&row) {
+            return false;
+        }
+        fx.note(Event::Stored { key, row: partition.row.clone() });
+        if key.table() == Table::Counters {
+            fx.gauge("counter", partition.row.value(Table::Counters).cast_signed());
+        }
+        if fx.config().is_batch() {
+            fx.append(Record::Row(key, row));
+        } else if !std::mem::replace(&mut partition.is_unsynced, true) {
+            self.storage.unsynced.push(key);
+        }
+        true
+    }
+
+    /// Loads the log after a restart, or the state that a replaced server has handed over.
+    pub(super) fn replay(&mut self, records: &[&Record], fx: &mut Fx<'_>) {
+        for record in records {
+            match record {
+                Record::Row(key, row) => {
+                    self.observe(row, fx);
+                    self.storage.partition(*key, fx).row.merge(row);
+                }
+                Record::Paxos(key, state) => self.storage.partition(*key, fx).paxos = *state,
+                Record::Hint(replica, hint) => self.hints.push(*replica, hint.clone()),
+                Record::HintsDelivered(replica, id) => _ = self.hints.remove_up_to(*replica, *id),
+                Record::OwnsTokens(owns) => self.membership.set_replica(*owns),
+            }
+        }
+        let may_have_lost_writes = fx.incarnation() > 0 && !fx.config().is_batch();
+        if may_have_lost_writes || !fx.config().quorums_intersect() {
+            fx.note(Event::StaleReadsAllowed);
+        }
+        if self.membership.is_replica {
+            let position = self.membership.position(fx.me());
+            fx.note(Event::Recovered { position, rows: self.storage.rows(&|_| true) });
+        }
+    }
+
+    pub(super) fn compact(&mut self, fx: &mut Fx<'_>) {
+        fx.arm(Timer::Compaction, fx.config().compaction_interval);
+        let horizon = gc_horizon(fx);
+        let keep = |cell: Cell| (!cell.is_tombstone() || cell.timestamp >= horizon).then_some(cell);
+        for (key, partition) in self.storage.partitions.iter_mut() {
+            mutant!(fx, Bug::PaxosStateExpires, (), partition.paxos = AcceptorState::default());
+            let purged = partition.row.cells().iter().filter(|cell| keep(**cell).is_none()).count();
+            if purged > 0 && self.membership.is_replica {
+                partition.row = partition.row.filter_map(&keep);
+                fx.count("tombstones_purged", purged as u64);
+                fx.note(Event::Purged { key, horizon });
+                fx.note(Event::Stored { key, row: partition.row.clone() });
+            }
+        }
+        self.rewrite_log(fx);
+    }
+
+    pub(super) fn rewrite_log(&self, fx: &mut Fx<'_>) {
+        let mut records = self.storage.snapshot();
+        self.hints.snapshot(&mut records);
+        records.push(Record::OwnsTokens(self.membership.is_replica));
+        fx.rewrite(records);
+    }
+}

@@ -1,0 +1,69 @@
+//! Cassandra's settings, and behaviour that no bundled scenario asserts.
+
+use rehearsal::protocols::catalog::CATALOG;
+use rehearsal::scenarios::{Request, load_text};
+use rehearsal::sim::plan::Watch;
+use rehearsal::sim::record::Head;
+
+/// Runs 100 writes through n1 on four servers.
+fn run(tables: &str) -> Result<Head, String> {
+    let text = format!(
+        "protocol = 'cassandra'\nduration = '10s'\ncluster = {{ servers = 4, clients = 1 }}\n\
+         workload = {{ rate = '20/s', arrivals = 'constant', stop = '5.01s', mix.put = 1 }}\n\
+         [cassandra]\n{tables}"
+    );
+    let loaded = load_text(text.as_bytes(), &Request::of("test.toml"), CATALOG)
+        .map_err(|report| report.to_string())?;
+    let head = (loaded.entry.run)(&loaded.plan, 1, &Watch::QUIET).head;
+    assert_eq!(head.violations, []);
+    Ok(head)
+}
+
+#[test]
+fn invalid_settings_name_their_cause() {
+    for (settings, message) in [
+        ("read_consistency = 'MOST'", "LOCAL_QUORUM"),
+        ("read_consistency = 'ANY'", "cannot be ANY"),
+        ("write_consistency = 0", "1 to 1000"),
+        ("write_consistency = 4", "needs 4 replicas, but a key has 3"),
+        ("datacenters = 2", "needs 6 servers with tokens, but the cluster has 4"),
+        ("racks = 0", "must be at least 1"),
+        ("gossip_interval = '0s'", "cannot be zero"),
+        ("replace_after = '1s'", "needs a server without tokens"),
+        ("sloppy_quorum = true\nhinted_handoff_enabled = false", "needs hinted handoff"),
+        ("[node.n1.cassandra]\nnum_tokens = 1", "applies to the whole cluster"),
+    ] {
+        let error = run(settings).expect_err(settings);
+        assert!(error.contains(message), "{error}");
+    }
+}
+
+#[test]
+fn only_level_any_succeeds_without_replicas() {
+    for (level, successes) in [("ANY", 100), ("ONE", 0)] {
+        let head = run(&format!(
+            "coordinator_only_nodes = 1\nwrite_consistency = '{level}'\n\
+             [[fault]]\nat = '0s'\nfor = '8s'\nisolate = 'n1'"
+        ));
+        let head = head.unwrap();
+        assert_eq!((head.operations.ok, head.metrics["hints_delivered"]), (successes, 300));
+    }
+}
+
+#[test]
+fn a_transaction_takes_four_round_trips_to_the_replicas() {
+    let round_trips = |level| {
+        let head = run(&format!("write_consistency = '{level}'")).unwrap();
+        head.latency_ns.p50 / 2_000_000 - 1
+    };
+    assert_eq!([round_trips("QUORUM"), round_trips("SERIAL")], [1, 4]);
+}
+
+#[test]
+fn a_replaced_server_is_no_longer_needed() {
+    let head =
+        run("coordinator_only_nodes = 1\nreplace_after = '1010ms'\nwrite_consistency = 'ALL'\n\
+                    [[fault]]\nat = '2s'\ncrash = 'n4'");
+    let head = head.unwrap();
+    assert_eq!((head.operations.ok, head.metrics["divergent_rows"]), (100, 0));
+}
