@@ -35,7 +35,8 @@ from collections import deque
 from typing import Any, Callable, NoReturn
 
 CLOCK_READ_NS = 1_000
-MAX_POLL_NS = 5_000_000
+MAX_POLL_SECONDS = 0.005
+MIN_WAIT_SECONDS = 0.001
 STDIN = (0, "/dev/stdin")
 
 
@@ -49,7 +50,6 @@ class Simulator:
     def __init__(self) -> None:
         self.input = open(os.dup(0), "rb")
         self.output = os.dup(1)
-        os.dup2(os.pipe()[0], 0)
         self.now = 0
         self.wall_offset = 0
         self.lines: deque[bytes] = deque()
@@ -105,8 +105,9 @@ class Simulator:
         if seconds is not None and seconds <= 0:
             self.empty_polls += 1
             excess = self.empty_polls - free_polls
-            seconds = min(excess * 100_000, MAX_POLL_NS) / 1e9
+            seconds = min(excess * MIN_WAIT_SECONDS, MAX_POLL_SECONDS)
         else:
+            seconds = seconds and max(seconds, MIN_WAIT_SECONDS)
             self.empty_polls = 0
         self.wait(seconds, for_input)
         return for_input and bool(self.lines)
@@ -340,6 +341,7 @@ def main() -> None:
         patch_asyncio()
         if hasattr(os, "fork"):
             fork_nodes()
+        os.dup2(os.pipe()[0], 0)  # Only the replaced functions can read messages.
         os.write(2, b"\0")  # Discards the log of the previous node.
         sim.report(reusable=hasattr(os, "fork"))
         sim.receive()

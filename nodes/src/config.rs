@@ -27,7 +27,8 @@ pub(crate) struct Config {
     pub(crate) recovery: Span,
     /// The CPU time after which a step counts as hung. Starting a process may take three times as long.
     pub(crate) step_limit: Span,
-    /// The maximum number of steps and messages of all programs in one run.
+    /// The maximum number of steps and messages of all programs in one run. Timers of 1 ms or more
+    /// do not count.
     #[schemars(range(min = 1))]
     pub(crate) max_events: u64,
     /// Whether to run Python and JavaScript programs without a launcher, in real time.

@@ -129,11 +129,11 @@ impl Server {
             .as_mut()
             .ok_or_else(|| Failure::Exited("has no program; name one with --bin".to_owned()))?
             .step(&mut step, session)?;
+        // The duration of the run already bounds the steps of a polling loop.
+        let is_tick = message.is_none() && step.wake >= Some(now + Span::millis(1));
         let messages: usize =
             step.sent.iter().map(|sent| 1 + sent.body.len() / BYTES_PER_EVENT).sum();
-        session
-            .events
-            .set(session.events.get() + messages as u64 + u64::from(!session.is_real_time));
+        session.events.set(session.events.get() + messages as u64 + u64::from(!is_tick));
         let limit = session.config.max_events;
         if session.events.get() > limit {
             let text =

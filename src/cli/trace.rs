@@ -145,7 +145,11 @@ fn run(
     let plan = exec::plan(&loaded, seed)?;
     let (_watched, progress) = progress::watched(&plan);
     let watch = Watch { check_budget: scenario.check_budget, progress, ..Watch::TRACED };
-    exec::run(&loaded.entry, &plan, seed, &watch)
+    let record = exec::run(&loaded.entry, &plan, seed, &watch)?;
+    if !rehearsal_experiments::determinism::is_repeatable(&record.head) {
+        say::warn("this run is not repeatable, and may differ from others with the same seed");
+    }
+    Ok(record)
 }
 
 /// Reads the trace that was stored with a run.

@@ -1,6 +1,9 @@
 //! `--bin`, with a node written in Rust.
 
+use rehearsal::nodes::{ENTRY, Program};
 use rehearsal::scenarios::library::PROGRAMS;
+use rehearsal::scenarios::{Request, load};
+use rehearsal::sim::plan::Watch;
 use serde_json::Value;
 
 use crate::support::{Place, Said, behind, example, words};
@@ -160,6 +163,7 @@ fn a_real_time_run_is_marked_and_not_repeated() {
     let (place, scenario) = (Place::new(), "maelstrom/echo --set duration=500ms");
     let out = run(&place, "real-time", &format!("sweep {scenario} --seeds 0")).out;
     assert!(out.contains("not repeatable") && out.contains("0 seeds run twice"), "{out}");
+    assert!(run(&place, "real-time", &format!("trace {scenario}")).err.contains("not repeatable"));
     for command in ["shrink", "explore", "run --twice"] {
         let err = run(&place, "real-time", &format!("{command} maelstrom/echo")).exits(2).err;
         assert!(err.contains("does not use the lockstep extension"), "{err}");
@@ -178,8 +182,9 @@ fn printed_commands_name_the_program() {
         assert!(rerun(&place, bug, behind(label, &out)).exits(1).out.contains("did not converge"));
         assert_ne!(rerun(&place, "", behind(label, &out)).code, Some(1));
     }
-    assert!(run(&place, "", "trace maelstrom/echo").exits(0).out.contains("Please echo 1"));
-    place.run_line("replay results/latest").exits(0);
+    assert!(run(&place, "", "trace maelstrom/echo").exits(0).out.contains("Request#1"));
+    run(&place, "exits", "run maelstrom/echo").exits(1);
+    place.run_line("replay results/maelstrom-echo/latest").exits(0);
 }
 
 #[test]
@@ -200,4 +205,16 @@ fn only_the_command_line_names_a_program() {
         let err = place.run_line(line).exits(2).err;
         assert!(err.contains(text), "{err}");
     }
+}
+
+#[test]
+fn a_binding_applies_only_to_its_thread_and_scope() {
+    let plan = load(&Request::of("maelstrom/echo"), &[ENTRY]).unwrap().plan;
+    let violations = || (ENTRY.run)(&plan, 1, &Watch::QUIET).head.violations;
+    let is_unbound = || violations()[0].message.contains("has no program");
+    Program::new(example("test-node")).unwrap().bind(|| {
+        assert_eq!(violations(), []);
+        assert!(std::thread::scope(|scope| scope.spawn(is_unbound).join().unwrap()));
+    });
+    assert!(is_unbound());
 }
