@@ -387,7 +387,7 @@ function heads(trace: Trace, layout: Layout): string {
     const most = letters(font * 0.9);
     const told = [rank + epoch, rank].find((text) => text.length <= most) ?? (matters(lane) ? rank : shorten(epoch.trim() || rank, most));
     const kind = `now-is ${down ? "is-down" : (standing?.form ?? "")} ${epochClass(standing?.epoch ?? 0)}`;
-    return first("node", lane.x, shortName(name, letters(size)), size) + (second(kind, lane.x, told) || second(kind, lane.x, epoch.trim()));
+    return first("node", lane.x, shortName(name, letters(size), trace.prefixes), size) + (second(kind, lane.x, told) || second(kind, lane.x, epoch.trim()));
   };
   const names = [...lanes.filter(matters), ...lanes.filter((lane) => !matters(lane))].map(head);
   return `<rect class="heads" x="0" y="0" width="${px(scene.width)}" height="${px(layout.top - 3)}"/>${names.join("")}`;

@@ -75,7 +75,7 @@ export function names(trace: Trace, scene: Scene, spots: Spot[], selected: numbe
     const standing = trace.standing(node, scene);
     return node === selected || standing?.form === "thick" || (standing?.health ?? Health.Up) !== Health.Up;
   };
-  const short = ({ node, room }: Spot) => shortName(trace.name(node), Math.max(3, room / (font * 0.55)));
+  const short = ({ node, room }: Spot) => shortName(trace.name(node), Math.max(3, room / (font * 0.55)), trace.prefixes);
   const long = (spot: Spot) => `${trace.name(spot.node)} · ${rankOf(spot)}`;
   const first = spots.filter(matters).slice(0, MOST);
   // The last ones stand apart from the circle, where there is room.

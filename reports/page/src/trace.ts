@@ -2,6 +2,7 @@
 
 import { Columns, Kind, textOf, unpack } from "./unpack";
 import { epochName } from "./wording";
+import { namePrefix } from "./words";
 
 /** What the record tells beside the trace; `reports/src/replay/mod.rs` writes it. */
 export interface Facts {
@@ -101,6 +102,8 @@ export class Trace {
   /** Whether any node ever is in an epoch. */
   readonly hasEpochs: boolean;
   readonly epochName: string | undefined;
+  /** The distinct node names without their numbers. */
+  readonly prefixes: string[];
   /** How many copies there are of each kind of message. */
   readonly ofKind: number[];
   /** The longest time that a copy was under way. */
@@ -126,6 +129,7 @@ export class Trace {
     this.standings = standings(facts, c.unit);
     this.hasEpochs = facts.standings.some(([, , , , epoch]) => epoch > 0);
     this.epochName = epochName(c.patterns);
+    this.prefixes = [...new Set(facts.nodes.map(({ name }) => namePrefix(name)))];
     this.mattered = new Uint8Array(c.copies);
     this.ofKind = c.messages.map(() => 0);
     this.boots = facts.nodes.map(() => []);

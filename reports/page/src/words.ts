@@ -13,10 +13,24 @@ export function shorten(text: string, most: number): string {
   return letters.length <= most ? text : letters.slice(0, Math.max(0, most - 1)).join("") + "…";
 }
 
-/** The name of a node, or where it has no room its first letter and its number: `c12`. */
-export function shortName(name: string, most: number): string {
-  const number = /^(.).*?(\d+)$/.exec(name);
-  return [...name].length <= most || !number ? shorten(name, most) : `${number[1]}${number[2]}`;
+/**
+ * A node's name, abbreviated if it exceeds `most` letters: `c12`. The abbreviation is the shortest prefix
+ * that distinguishes its role from the other `prefixes`, even if that is longer than `most`.
+ */
+export function shortName(name: string, most: number, prefixes: readonly string[] = []): string {
+  if ([...name].length <= most) return name;
+  const own = namePrefix(name);
+  let short = "";
+  for (const letter of own) {
+    short += letter;
+    if (!prefixes.some((other) => other !== own && other.startsWith(short))) break;
+  }
+  return own === name ? shorten(name, Math.max(most, [...short].length + 1)) : short + name.slice(own.length);
+}
+
+/** A node's name without its number. */
+export function namePrefix(name: string): string {
+  return name.replace(/\d+$/, "");
 }
 
 /** About how wide a text is, in the size of its letters. */
