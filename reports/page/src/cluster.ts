@@ -3,6 +3,7 @@
 
 import type { Scene } from "./layout";
 import { isHidden } from "./layout";
+import { cutLinks } from "./cuts";
 import { graphPanel } from "./graph";
 import { logs } from "./logs";
 import { names, type Name, type Spot } from "./names";
@@ -29,7 +30,7 @@ export function cluster(trace: Trace, scene: Scene, size: number, selected: numb
   const at = new Map(spots.map((spot) => [spot.node, spot]));
   const said = names(trace, scene, spots, selected, size);
   const drawn =
-    underWay(trace, scene, at) + spots.map((spot) => disc(trace, scene, spot, said.get(spot.node), spot.node === selected, circle.colours?.get(trace.name(spot.node)) ?? "")).join("");
+    cutLinks(trace, scene.now, at) + underWay(trace, scene, at) + spots.map((spot) => disc(trace, scene, spot, said.get(spot.node), spot.node === selected, circle.colours?.get(trace.name(spot.node)) ?? "")).join("");
   const nodesHigh = Math.max(...spots.map((spot) => spot.y + spot.r + font * 1.7), 0);
   let height = 0;
   const all = [...above, { drawn, height: nodesHigh }, ...below].map((panel) => {
@@ -135,7 +136,7 @@ function underWay(trace: Trace, scene: Scene, at: Map<number, Spot>): string {
     const way = from.r + 3 + share * (length - from.r - to.r - 6);
     ways += `M${px(from.x + dx * from.r)} ${px(from.y + dy * from.r)}L${px(to.x - dx * to.r)} ${px(to.y - dy * to.r)}`;
     const [x, y] = [from.x + dx * way, from.y + dy * way];
-    dots += `<circle class="dot-message${lost ? " lost" : ""}" cx="${px(x)}" cy="${px(y)}" r="4"><title>${escape(`${trace.address(copy)}\n${trace.text(left)}`)}</title></circle>`;
+    dots += `<circle class="dot-message${lost ? " lost" : ""}" cx="${px(x)}" cy="${px(y)}" r="4" data-message="${left}"><title>${escape(`${trace.address(copy)}\n${trace.text(left)}`)}</title></circle>`;
   }
   return (ways ? `<path class="ways" d="${ways}"/>` : "") + dots;
 }

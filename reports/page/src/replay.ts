@@ -4,6 +4,7 @@ import { controls, filters } from "./controls";
 import { cluster } from "./cluster";
 import { happened, state } from "./detail";
 import { cone, cursor, diagram } from "./diagram";
+import type { Host } from "./host";
 import { help, landmarks } from "./landmarks";
 import { layOut, pick, SCALES, type Layout, type Scene } from "./layout";
 import { address, broken, endOfStep, jump, opening, readAddress, step } from "./moves";
@@ -25,15 +26,15 @@ async function inflate(base64: string): Promise<Uint8Array> {
 }
 
 /** Makes every run of the section move: one, or two that are compared. */
-export async function start(section: HTMLElement): Promise<void> {
+export async function start(section: HTMLElement, host?: Host): Promise<void> {
   const replays: Replay[] = [];
   for (const run of section.querySelectorAll<HTMLElement>(".run")) {
     const text = (name: string) => run.querySelector(`.${name}`)?.textContent ?? "";
     const trace = new Trace(JSON.parse(text("run-facts")) as Facts, await inflate(text("run-trace")));
-    replays.push(new Replay(section, run, trace, replays.length === 0));
+    replays.push(new Replay(section, run, trace, replays.length === 0, host));
   }
   const [first, second] = replays;
-  if (!first) return;
+  if (!first || host?.signal.aborted) return;
   if (second) [first.beside, second.beside] = [second, first];
   for (const replay of replays.reverse()) replay.open();
   section.dataset["ready"] = "yes";
@@ -61,6 +62,7 @@ class Replay {
     private readonly trace: Trace,
     /** The second of two runs has no buttons of its own. */
     private readonly isFirst: boolean,
+    private readonly host: Host | undefined,
   ) {
     const { from, to, row } = opening(trace);
     const { hiddenKinds, hiddenNodes } = this;
@@ -87,10 +89,39 @@ class Replay {
 
   /** Draws for the first time, where the address says. */
   open(): void {
-    if (this.isFirst) this.read();
+    if (this.host) this.attach(this.host);
+    else if (this.isFirst) this.read();
     this.listen();
     this.showPressed();
     this.draw();
+  }
+
+  private attach(host: Host): void {
+    const { scene, trace } = this;
+    host.signal.addEventListener("abort", () => this.stop());
+    host.opened(trace, (node) => {
+      this.selected = node;
+      this.drawSide();
+    });
+    const { view } = host;
+    this.present(view?.full ?? false);
+    if (!view || view.now > trace.end) return;
+    const { from, to, now, scale, idle } = view;
+    Object.assign(scene, { from, to, now, scale, idle, veiled: true, row: trace.rowUpTo(now) });
+    this.selected = view.selected < trace.facts.nodes.length ? view.selected : -1;
+    this.keepInside();
+    if (view.playing) this.play();
+  }
+
+  private notify(): void {
+    const { from, to, now, scale, idle, row } = this.scene;
+    const view = { from, to, now, scale, idle, selected: this.selected, playing: this.playing !== 0, full: this.section.classList.contains("full") };
+    this.host?.moved({ view, row, node: this.shownNode(), focus: this.focus });
+  }
+
+  /** The selected node, or else the one that took the step at the cursor. */
+  private shownNode(): number {
+    return this.selected >= 0 ? this.selected : Math.max(0, this.trace.c.node[this.trace.stepOf(this.scene.row)] ?? 0);
   }
 
   /** Shows the same time as the run beside it. */
@@ -147,7 +178,7 @@ class Replay {
     const stage = this.part("diagram");
     scene.width = Math.max(320, stage.clientWidth);
     scene.font = full ? Math.max(14, Math.min(22, window.innerWidth / 105)) : 13.5;
-    scene.height = full ? Math.max(360, stage.clientHeight) : Math.max(480, Math.min(760, window.innerHeight * 0.78));
+    scene.height = full ? Math.max(360, stage.clientHeight) : Math.max(480, Math.min(760, window.innerHeight * (this.host ? 0.56 : 0.78)));
     this.layout = layOut(trace, scene);
     const drawn = diagram(trace, this.layout);
     const marked = this.marked();
@@ -166,7 +197,8 @@ class Replay {
   private drawSide(): void {
     const { scene, trace } = this;
     const picture = this.part("picture");
-    const node = this.selected >= 0 ? this.selected : Math.max(0, trace.c.node[trace.stepOf(scene.row)] ?? 0);
+    const node = this.shownNode();
+    this.notify();
     picture.innerHTML = cluster(trace, scene, Math.max(260, picture.clientWidth), node);
     this.part("summary").innerHTML = summary(trace, scene);
     const key = `${scene.row} ${node} ${this.selected}`;
@@ -207,7 +239,7 @@ class Replay {
   }
 
   private remember(): void {
-    if (!this.isFirst) return;
+    if (!this.isFirst || this.host) return;
     const { scene, trace } = this;
     const { row, from, to, scale } = scene;
     const full = this.section.classList.contains("full");
@@ -220,17 +252,20 @@ class Replay {
 
   private listen(): void {
     const body = this.part("stage").parentElement!;
+    const options = this.host ? { signal: this.host.signal } : {};
     body.addEventListener("click", (event) => this.click(event));
     body.addEventListener("change", (event) => this.filter(event.target as HTMLInputElement));
-    if (this.isFirst) document.addEventListener("keydown", (event) => this.key(event));
+    if (this.isFirst) document.addEventListener("keydown", (event) => this.key(event), options);
+    // Playback replaces the picture between the press and the release, which would swallow the click.
+    this.part("picture").addEventListener("pointerdown", () => this.stop());
     const diagram = this.part("diagram");
     diagram.addEventListener("pointerdown", (event) => this.drag(event));
     diagram.addEventListener("pointermove", (event) => this.hover(event));
     diagram.addEventListener("pointerleave", () => this.mark(-1));
     diagram.addEventListener("wheel", (event) => this.wheel(event), { passive: false });
     this.part("overview").addEventListener("pointerdown", (event) => this.scrub(event));
-    window.addEventListener("resize", () => this.paint());
-    if (this.isFirst) window.addEventListener("hashchange", () => {
+    window.addEventListener("resize", () => this.paint(), options);
+    if (this.isFirst && !this.host) window.addEventListener("hashchange", () => {
       this.read();
       this.draw();
     });
@@ -239,11 +274,14 @@ class Replay {
   private click(event: Event): void {
     const target = event.target as Element;
     const of = (name: string) => target.closest<HTMLElement>(`[data-${name}]`)?.dataset[name];
-    const [does, row, node] = [of("does"), of("row"), of("node")];
+    const [does, row, node, message] = [of("does"), of("row"), of("node"), of("message")];
     if (does) this.does(does, (event as MouseEvent).shiftKey ? -1 : 1);
     else if (row) this.moveTo(endOfStep(this.trace, Number(row)), Number(row));
-    else if (node && !(target instanceof HTMLInputElement) && !target.closest("label")) {
-      this.selected = this.selected === Number(node) ? -1 : Number(node);
+    else if (message) {
+      this.focus = Number(message);
+      this.draw();
+    } else if (node && !(target instanceof HTMLInputElement) && !target.closest("label")) {
+      this.selected = this.selected === Number(node) && !this.host ? -1 : Number(node);
       this.drawSide();
     }
   }
@@ -354,6 +392,7 @@ class Replay {
     if (this.playing) clearTimeout(this.playing);
     this.playing = 0;
     this.showPressed();
+    this.notify();
   }
 
   private play(): void {
