@@ -1,0 +1,50 @@
+// Compiles the WebAssembly modules and assembles the static site.
+
+import { execFileSync } from "node:child_process";
+import { copyFileSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { gzipSync } from "node:zlib";
+
+import { buildSync } from "esbuild";
+
+import { instantiate } from "./src/engine";
+
+const WASM = "wasm32-unknown-unknown";
+const STACK_BYTES = 16 << 20;
+const target = resolve("..", process.env["CARGO_TARGET_DIR"] ?? "target");
+const site = join(target, "site");
+
+/** Without a number, builds the module that lists the scenarios. */
+function buildModule(number?: number): Buffer {
+  const build = `rustc --locked --profile playground --target ${WASM} --package rehearsal-playground --bin rehearsal-playground`;
+  execFileSync("cargo", [...build.split(" "), "--target-dir", target, "--", `-Clink-arg=-zstack-size=${STACK_BYTES}`], {
+    env: { ...process.env, PLAYGROUND_MODULE: number?.toString() },
+    stdio: "inherit",
+  });
+  return readFileSync(join(target, WASM, "playground", "rehearsal-playground.wasm"));
+}
+
+/** The licences of the npm packages that contain these files. */
+function licences(files: string[]): string {
+  const packages = new Set(files.flatMap((file) => /^node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file) ?? []));
+  const texts = [...packages].flatMap((folder) =>
+    readdirSync(folder).filter((file) => /^licen[cs]e/i.test(file)).map((file) => `${folder}\n\n${readFileSync(join(folder, file), "utf8")}`),
+  );
+  return [`rehearsal\n\n${readFileSync("../LICENSE-MIT", "utf8")}`, ...texts].join("\n");
+}
+
+rmSync(site, { recursive: true, force: true });
+mkdirSync(site, { recursive: true });
+
+const engine = await instantiate(await WebAssembly.compile(buildModule()));
+engine(null, (reply) => {
+  if (reply.type !== "library") throw new Error(`cannot list the scenarios: ${JSON.stringify(reply)}`);
+  writeFileSync(join(site, "library.json.gz"), gzipSync(JSON.stringify(reply.scenarios)));
+  for (let number = 0; number < reply.modules; number++) writeFileSync(join(site, `engine-${number}.wasm.gz`), gzipSync(buildModule(number)));
+});
+
+const entryPoints = ["src/main.ts", "src/worker.ts", "src/style.css"];
+const { metafile } = buildSync({ entryPoints, outdir: site, bundle: true, minify: true, target: "es2022", metafile: true });
+writeFileSync(join(site, "licences.txt"), licences(Object.keys(metafile.inputs)));
+copyFileSync("src/index.html", join(site, "index.html"));
+console.log(`The playground is in ${site}`);

@@ -1,0 +1,25 @@
+// Calls a WebAssembly module. These three imports are its only access to the outside.
+
+import type { Reply, Request } from "./messages";
+
+/** Serves a request synchronously. Throws if the module traps, after which it must not be used again. */
+export type Engine = (request: Request | null, onReply: (reply: Reply) => void) => void;
+
+export async function instantiate(module: WebAssembly.Module): Promise<Engine> {
+  let input: Uint8Array;
+  let listener: (reply: Reply) => void;
+  // Addresses above 2 GiB arrive as negative numbers.
+  const bytes = (address: number, length: number): Uint8Array => new Uint8Array(memory.buffer, address >>> 0, length);
+  const host = {
+    request_length: (): number => input.length,
+    read_request: (address: number): void => bytes(address, input.length).set(input),
+    send_message: (address: number, length: number): void => listener(JSON.parse(new TextDecoder().decode(bytes(address, length))) as Reply),
+  };
+  const { exports } = await WebAssembly.instantiate(module, { host });
+  const { memory, main } = exports as { memory: WebAssembly.Memory; main: () => void };
+  return (request, onReply) => {
+    input = new TextEncoder().encode(JSON.stringify(request));
+    listener = onReply;
+    main();
+  };
+}

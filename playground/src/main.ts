@@ -1,0 +1,47 @@
+// Starts the playground and binds its controls.
+
+import { fetchCompressed } from "./assets";
+import { byId, showText } from "./dom";
+import { encodeLink, MAX_TEXT_BYTES, UNNAMED } from "./link";
+import type { Bundled } from "./messages";
+import { Playground, showError } from "./playground";
+import { listScenarios } from "./toolbar";
+
+function on(event: "click" | "change", id: string, handler: (control: HTMLInputElement) => void | Promise<void>): void {
+  byId(id).addEventListener(event, () => Promise.resolve(byId<HTMLInputElement>(id)).then(handler).catch(showError));
+}
+
+async function main(): Promise<void> {
+  const library = JSON.parse(new TextDecoder().decode(await fetchCompressed("library.json.gz"))) as Bundled[];
+  const playground = new Playground(library);
+  listScenarios(library);
+  on("change", "scenario", ({ value }) => playground.navigate(`#scenario=${value}`));
+  on("change", "point", ({ value }) => playground.selectPoint(Number(value)));
+  on("change", "bug", ({ value }) => playground.set("bug", value ? JSON.stringify(value) : undefined));
+  on("change", "seed", (input) => {
+    if (input.reportValidity()) playground.set("seed", String(BigInt(input.value)));
+  });
+  on("click", "run", () => (document.body.dataset["state"] === "busy" ? playground.cancel() : playground.run("report")));
+  on("click", "search", () => playground.run("search"));
+  on("click", "bug-scenario", () => playground.hunt());
+  on("click", "expand", () => playground.expand());
+  on("click", "share", () => playground.share());
+  on("click", "download", () => playground.save("toml"));
+  on("click", "save-report", () => playground.save("html"));
+  on("click", "open", () => byId("file").click());
+  on("change", "file", async (input) => {
+    const file = input.files?.[0];
+    input.value = "";
+    if (!file) return;
+    if (file.size > MAX_TEXT_BYTES) return showText("notice", `${file.name} exceeds the playground's limit of 1 MiB.`);
+    await playground.navigate(await encodeLink({ name: UNNAMED, text: await file.text(), point: 1 }));
+  });
+  on("click", "toggle-editor", () => {
+    document.body.classList.toggle("no-editor");
+    dispatchEvent(new Event("resize"));
+  });
+  addEventListener("hashchange", () => void playground.open());
+  await playground.open();
+}
+
+main().catch(showError);

@@ -1,0 +1,203 @@
+// Drives the built site in Chromium and compares its results with the native binary.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { basename, delimiter, extname, join } from "node:path";
+import { after, afterEach, test } from "node:test";
+import { gzipSync } from "node:zlib";
+
+import { chromium } from "playwright-core";
+
+import { encodeLink } from "../src/link";
+import { library, native, site } from "./site";
+
+const RAFT = 'protocol = "raft"\nduration = "4s"\ncluster = { servers = 3, clients = 0 }\nnetwork.latency = "10ms"\n';
+const TYPES: Record<string, string> = { ".html": "text/html", ".js": "text/javascript", ".css": "text/css" };
+
+let servedBytes = 0;
+const server = createServer((request, response) => {
+  const file = join(site, basename(request.url!));
+  const body = readFileSync(file);
+  servedBytes += (file.endsWith(".gz") ? body : gzipSync(body)).length;
+  response.writeHead(200, { "content-type": TYPES[extname(file)] ?? "application/gzip" }).end(body);
+});
+await once(server.listen(0, "127.0.0.1"), "listening");
+const home = `http://127.0.0.1:${(server.address() as AddressInfo).port}/course/index.html`;
+
+const executablePath = process.env["PATH"]!.split(delimiter).map((folder) => join(folder, "chromium")).find(existsSync) ?? assert.fail("chromium is not on the PATH");
+const browser = await chromium.launch({ executablePath, args: ["--no-sandbox", "--disable-gpu"] });
+const page = await browser.newPage({ viewport: { width: 1440, height: 900 }, permissions: ["clipboard-read", "clipboard-write"] });
+page.setDefaultTimeout(120_000);
+const folder = mkdtempSync(join(tmpdir(), "playground-"));
+const errors: string[] = [];
+page.on("pageerror", (error) => errors.push(String(error)));
+page.on("console", (message) => message.type() === "error" && errors.push(message.text()));
+
+afterEach(() => assert.deepEqual(errors.splice(0), []));
+after(async () => {
+  await browser.close();
+  server.close();
+  rmSync(folder, { recursive: true });
+});
+
+/** Waits for the run that an action starts, and returns the status line. */
+async function status(action: Promise<unknown>): Promise<string> {
+  await action;
+  await page.waitForSelector("body:not([data-state=busy])");
+  return page.innerText("#status");
+}
+
+async function open(hash: string): Promise<string> {
+  await page.goto("about:blank");
+  return status(page.goto(home + hash));
+}
+
+const openText = async (text: string): Promise<string> => open(await encodeLink({ name: "scenario", text, point: 1 }));
+const leaders = (): Promise<(string | null)[]> => page.$$eval(".spot.thick", (spots) => spots.map((spot) => spot.getAttribute("data-node")));
+
+/** Clicks the timeline at a fraction of the run. */
+async function seek(fraction: number): Promise<void> {
+  const timeline = page.locator(".overview");
+  await timeline.click({ position: { x: (await timeline.boundingBox())!.width * fraction, y: 10 } });
+}
+
+/** Downloads the scenario, checks that the native binary gives the displayed digest, and returns its metrics. */
+async function runNatively(): Promise<Record<string, number>> {
+  const [download] = await Promise.all([page.waitForEvent("download"), page.click("#download")]);
+  const file = join(folder, download.suggestedFilename());
+  await download.saveAs(file);
+  const { digest, metrics } = JSON.parse(native("run", file, "--json", "--no-trace", "--out", folder)) as { digest: string; metrics: Record<string, number> };
+  assert.equal(await page.innerText("#status"), `Digest ${digest}`, file);
+  return metrics;
+}
+
+test("crash the leader, see a new one, and reproduce the run from its link and its file", async () => {
+  const original = await open("");
+  await seek(0.1);
+  const [leader] = await leaders();
+  await page.click(".spot.thick");
+  const crashed = await status(page.click("#crash"));
+  assert.notEqual(crashed, original);
+  assert.equal(await page.getAttribute(".spot.down", "data-node"), leader);
+  assert.deepEqual(await leaders(), []);
+  await seek(0.2);
+  const elected = await leaders();
+  assert.equal(elected.length, 1);
+  assert.notEqual(elected[0], leader);
+
+  assert.equal(await status(page.click("#undo")), original);
+  assert.equal(await status(page.click("#redo")), crashed);
+  await page.click("#share");
+  await page.getByText("Link copied").waitFor();
+  assert.equal(await open(new URL(await page.evaluate(() => navigator.clipboard.readText())).hash), crashed);
+  assert.deepEqual(await leaders(), elected);
+  assert.equal((await runNatively())["crashes"], 2);
+});
+
+test("one scenario of every protocol has the native digest and needs at most 3 MB compressed", async (context) => {
+  const protocols = (JSON.parse(native("list", "protocols", "--json")) as { name: string }[]).filter(({ name }) => !name.startsWith("maelstrom"));
+  assert.ok(protocols.length > 20);
+  let largest = 0;
+  for (const { name } of protocols) {
+    const scenarios = library.filter(({ protocol }) => protocol === name);
+    const scenario = scenarios.find((one) => one.name.endsWith("/explore")) ?? scenarios[0] ?? assert.fail(`${name} has no scenario`);
+    servedBytes = 0;
+    await open(`#scenario=${scenario.name}`);
+    largest = Math.max(largest, servedBytes);
+    await runNatively();
+  }
+  context.diagnostic(`${protocols.length} protocols; the largest download has ${largest} bytes`);
+  assert.ok(largest > 0 && largest <= 3e6, "lower PROTOCOLS_PER_MODULE");
+});
+
+test("node and link faults start and end at the cursor", async () => {
+  await openText(RAFT);
+  await page.selectOption("#node", "n2");
+  for (const [index, button] of ["Crash", "Restart", "Pause", "Resume", "Isolate"].entries()) {
+    await seek(0.2 + index / 10);
+    await status(page.getByRole("button", { name: button, exact: true }).click());
+  }
+  await page.selectOption("#node", "n1");
+  await status(page.selectOption("#cut", "n3"));
+  assert.equal(await page.locator(".cut-link").count(), 3);
+  const { messages_cut: cut } = await runNatively();
+  await seek(0.7);
+  await status(page.click("#reconnect"));
+  assert.ok(await page.isDisabled("#reconnect"));
+  assert.equal(await page.locator(".cut-link").count(), 0);
+  const metrics = await runNatively();
+  assert.deepEqual(["crashes", "restarts", "pauses", "partitions", "faults_missed"].map((name) => metrics[name]), [1, 1, 1, 2, 0]);
+  assert.ok(metrics["messages_cut"] > 0 && metrics["messages_cut"] < cut);
+});
+
+test("fire an election timer and drop one of the vote requests", async () => {
+  await openText(RAFT);
+  await seek(0.5);
+  await page.click(".spot:not(.thick)");
+  await status(page.selectOption("#fire", "Election"));
+  assert.equal(await page.locator(".spot.hatched").count(), 1);
+  await open(`#t=0.105&from=0&to=200000000&${(await encodeLink({ name: "scenario", text: `${RAFT}fault = [{ at = "100ms", fire = { nodes = "n2", timer = "Election" } }]`, point: 1 })).slice(1)}`);
+  await page.click(".dot-message");
+  assert.match(await page.innerText("#drop"), /^Drop n2→n1 RequestVote/);
+  await status(page.click("#drop"));
+  assert.equal((await runNatively())["messages_lost"], 1);
+});
+
+test("a click keeps the matrix point and the inherited faults", async () => {
+  const text = 'extends = "figure-8.toml"\nmatrix."disk.sync_latency" = ["1ms", "2ms"]\n';
+  const first = await open(await encodeLink({ name: "raft/idle", text, point: 1 }));
+  assert.notEqual(await status(page.selectOption("#point", "2")), first);
+  const { crashes } = await runNatively();
+  await seek(0.95);
+  await page.click(".spot.thick");
+  await status(page.click("#crash"));
+  assert.equal((await runNatively())["crashes"], crashes + 1);
+  assert.match(await page.innerText("h1"), /2ms/);
+});
+
+test("a planted bug fails its scenario, and a search finds a failing seed", async () => {
+  await open("#scenario=raft/figure-8");
+  await status(page.selectOption("#bug", "older-term-counted"));
+  assert.ok(await page.isVisible(".badge.fail"));
+  await status(page.selectOption("#bug", ""));
+  assert.ok(await page.isHidden(".badge.fail"));
+  await openText(`${RAFT}network.loss = 0.2\n[[expect]]\nmetric.elections = { max = 1 }`);
+  await status(page.click("#search"));
+  assert.ok(await page.isVisible(".badge.fail"));
+  assert.notEqual(await page.inputValue("#seed"), "1");
+});
+
+test("errors are underlined, and Back restores the edited text", async () => {
+  await openText(`# é😀\r\n${RAFT}`);
+  await page.press(".cm-content", "Control+End");
+  assert.equal(await status(page.keyboard.type("sede = 3")), "The scenario has errors");
+  assert.equal(await page.innerText(".cm-lintRange-error"), "sede");
+  assert.match(await page.innerText("#problems"), /`seed`/);
+  await page.selectOption("#scenario", "raft/idle");
+  await page.waitForSelector("[data-state=ready]");
+  await page.goBack();
+  assert.equal(await page.innerText(".cm-lintRange-error"), "sede");
+});
+
+test("a long run shows progress and can be cancelled", async () => {
+  const original = await openText(RAFT);
+  await page.fill(".cm-content", RAFT.replace('"4s"', '"300d"'));
+  await page.waitForFunction(() => document.querySelector("progress")!.value > 0);
+  assert.equal(await status(page.getByRole("button", { name: "Cancel" }).click()), "Cancelled");
+  assert.equal(await status(page.click("#undo")), original);
+});
+
+test("text from a link stays text", async () => {
+  const markup = '</script></title>"><b id="markup">';
+  await openText(`title = '${markup}'\n${RAFT}`);
+  assert.equal(await page.innerText("h1"), markup);
+  assert.equal(await page.locator("#markup").count(), 0);
+  await openText(`'${markup}' = 1\n${RAFT}`);
+  assert.ok((await page.innerText("#problems")).includes(markup));
+  await open(`#scenario=${encodeURIComponent(markup)}`);
+  assert.ok((await page.innerText("#notice")).includes(markup));
+});
