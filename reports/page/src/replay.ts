@@ -18,6 +18,8 @@ import { escape, span } from "./words";
 const NARROWEST = 2_000;
 /** A window plays in this many milliseconds. */
 const PLAYS_MS = 14_000;
+/** A hosted replay of at most this many messages also shows heartbeats, so that they can be clicked. */
+const FEW_MESSAGES = 3_000;
 
 async function inflate(base64: string): Promise<Uint8Array> {
   const packed = Uint8Array.from(atob(base64), (letter) => letter.charCodeAt(0));
@@ -104,6 +106,7 @@ class Replay {
       this.drawSide();
     });
     const { view } = host;
+    scene.idle = trace.c.copies <= FEW_MESSAGES;
     this.present(view?.full ?? false);
     if (!view || view.now > trace.end) return;
     const { from, to, now, scale, idle } = view;
