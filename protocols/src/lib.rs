@@ -19,8 +19,8 @@ pub use rehearsal_protocols_streaming::{chandy_lamport, dataflow};
 /// Reusable components of protocols.
 pub mod parts {
     pub use rehearsal_protocols_common::{
-        append_log, ballot, clerk, configuration, digest, disk, hashing, kv, machine, patience,
-        quorum, roles, seeker, session, station,
+        append_log, ballot, clerk, configuration, detector, digest, disk, gossiper, hashing, kv,
+        machine, patience, quorum, roles, seeker, session, station, swim,
     };
     pub use rehearsal_protocols_streaming::{sketches, windowing};
 }

@@ -1,4 +1,4 @@
-//! Coordination protocols for rehearsal: locks, a fenced controller and bank transfers.
+//! Coordination protocols for rehearsal: transactions, locks, ZooKeeper, gossip, Consul and Akka.
 
 #[cfg_attr(test, allow(dead_code))]
 mod akka;

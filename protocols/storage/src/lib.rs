@@ -1,4 +1,4 @@
-//! Replicated storage for rehearsal: primary-backup, chain replication and ABD.
+//! Replicated storage for rehearsal: replication protocols, Cassandra, DHTs, Hadoop and backups.
 
 // Only the catalog entry uses the protocol, and unit tests omit the entries.
 #[cfg_attr(test, allow(dead_code))]
