@@ -52,7 +52,7 @@ pub(crate) fn draw(explanation: &Explanation, words: &Words) -> Markup {
                 @if layout.has_places() {
                     "The numbered points are the longest valid partial linearization. "
                 }
-                "The operation marked ✗ cannot be linearized."
+                "The operation marked ✗ violates the checked property."
                 @if !explanation.expected.is_empty() { " Expected: " (expected(explanation)) }
                 @if layout.has_open() {
                     " Operations that fade out have an unknown outcome."
