@@ -18,8 +18,17 @@ export class Actions {
   constructor(
     private readonly text: string,
     private readonly trace: Trace,
+    /** From this time on, the only valid fault is `restart`. */
+    private readonly heal: number,
   ) {
     this.timed = timedFaults(text);
+  }
+
+  hint(cursor: Cursor): string {
+    const time = this.timeAfter(cursor);
+    if (time >= this.heal) return `Faults end at heal = "${duration(this.heal)}". Click the timeline before that time, or edit the setting.`;
+    if (time >= this.trace.end) return "The run has ended. Click the timeline to inject a fault earlier.";
+    return "Click a node or a message below, then choose a fault. The scenario runs again; press Play to watch the result.";
   }
 
   health({ node, row, view }: Cursor): Health {
@@ -77,7 +86,7 @@ export class Actions {
     const time = c.time[c.left[copy]];
     const [from, to] = [c.sender[copy], c.receiver[copy]].map((node) => this.trace.name(node));
     const fault = { at: duration(time), for: duration(c.unit), loss: 1, from, to, messages: c.messages[c.message[copy]] };
-    return { time, text: () => addFault(this.text, fault) };
+    return time < this.heal ? { time, text: () => addFault(this.text, fault) } : undefined;
   }
 
   /** Trace times are rounded down, so the next unit is the first instant after the step at the cursor. */
@@ -88,13 +97,14 @@ export class Actions {
 
   private inject(cursor: Cursor, fault: Fault): Edit | undefined {
     const time = this.timeAfter(cursor);
-    return time < this.trace.end ? { time, text: () => addFault(this.text, { at: duration(time), ...fault }) } : undefined;
+    if (time >= this.trace.end || (time >= this.heal && !("restart" in fault))) return undefined;
+    return { time, text: () => addFault(this.text, { at: duration(time), ...fault }) };
   }
 
   private end(cursor: Cursor, matches: (fault: Fault) => boolean): Edit | undefined {
     const time = this.timeAfter(cursor);
     const active = this.timed.flatMap(({ fault, from, to }, index) => (from < time && time < to && matches(fault) ? [index] : []));
-    if (active.length === 0) return undefined;
+    if (active.length === 0 || time >= this.heal) return undefined;
     return { time, text: () => active.reduce((text, index) => timedFaults(text)[index].endAt(time), this.text) };
   }
 }

@@ -11,6 +11,20 @@ import { classHighlighter } from "@lezer/highlight";
 import { byId, showText } from "./dom";
 import type { Problems } from "./messages";
 
+function changedLines(old: string, text: string): { from: number; to: number; insert: string } {
+  const [before, after] = [old, text].map((one) => one.split(/(?<=\n)/));
+  let from = 0;
+  while (before.length > 0 && before[0] === after[0]) {
+    from += before.shift()!.length;
+    after.shift();
+  }
+  while (before.length > 0 && before.at(-1) === after.at(-1)) {
+    before.pop();
+    after.pop();
+  }
+  return { from, to: from + before.join("").length, insert: after.join("") };
+}
+
 export class Editor {
   private readonly view = new EditorView({ parent: byId("editor") });
 
@@ -45,22 +59,12 @@ export class Editor {
     this.updateButtons();
   }
 
-  /** Replaces the text as one undo step, and selects the lines that changed. */
-  replace(text: string): void {
-    const [before, after] = [this.text, text].map((one) => one.split(/(?<=\n)/));
-    let from = 0;
-    while (before.length > 0 && before[0] === after[0]) {
-      from += before.shift()!.length;
-      after.shift();
-    }
-    while (before.length > 0 && before.at(-1) === after.at(-1)) {
-      before.pop();
-      after.pop();
-    }
-    const insert = after.join("");
+  /** Replaces the text as one undo step, and selects the lines that differ from `base`. */
+  replace(text: string, base = this.text): void {
+    const { from, insert } = changedLines(base, text);
     const head = from + insert.trimEnd().length;
     this.view.dispatch({
-      changes: { from, to: from + before.join("").length, insert },
+      changes: changedLines(this.text, text),
       selection: { anchor: from, head },
       effects: EditorView.scrollIntoView(head, { yMargin: 80 }),
       annotations: isolateHistory.of("full"),

@@ -54,6 +54,7 @@ export function faultBar(
     for (const [id, action] of controls) byId(id).disabled = action() === undefined;
     const [health, message] = [actions.health(cursor), actions.message(cursor)];
     setLabel("cursor-time", instant(cursor.view.now, 1e6));
+    setLabel("hint", actions.hint(cursor));
     setLabel("crash", health === Health.Down ? "Restart" : "Crash");
     setLabel("pause", health === Health.Paused ? "Resume" : "Pause");
     setLabel("drop", `Drop ${message === undefined ? "message" : trace.address(message)}`);

@@ -1,8 +1,9 @@
 // Starts the playground and binds its controls.
 
 import { fetchCompressed } from "./assets";
-import { byId, showText } from "./dom";
-import { encodeLink, MAX_TEXT_BYTES, UNNAMED } from "./link";
+import { byId } from "./dom";
+import { readText } from "./file";
+import { encodeLink, UNNAMED } from "./link";
 import type { Bundled } from "./messages";
 import { Playground, showError } from "./playground";
 import { listScenarios } from "./toolbar";
@@ -33,8 +34,7 @@ async function main(): Promise<void> {
     const file = input.files?.[0];
     input.value = "";
     if (!file) return;
-    if (file.size > MAX_TEXT_BYTES) return showText("notice", `${file.name} exceeds the playground's limit of 1 MiB.`);
-    await playground.navigate(await encodeLink({ name: UNNAMED, text: await file.text(), point: 1 }));
+    await playground.navigate(await encodeLink({ name: UNNAMED, text: await readText(file), point: 1 }));
   });
   on("click", "toggle-editor", () => {
     document.body.classList.toggle("no-editor");

@@ -36,6 +36,7 @@ export interface Loaded {
   protocol: string;
   seed: string;
   duration: number;
+  heal: number | null;
   timers: string[];
   bugs: { name: string; description: string; enabled: boolean; scenario: string }[];
   axes: string[];

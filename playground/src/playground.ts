@@ -168,7 +168,7 @@ export class Playground {
       view: this.view,
       opened: (trace, selectNode) => {
         const apply = (edit: Edit, cursor: Cursor): void => (signal.aborted ? undefined : this.apply(edit, cursor));
-        moveBar = faultBar(trace, new Actions(this.standaloneText, trace), this.loaded!.timers, selectNode, apply);
+        moveBar = faultBar(trace, new Actions(this.standaloneText, trace, this.loaded!.heal ?? Infinity), this.loaded!.timers, selectNode, apply);
       },
       moved: (cursor) => {
         if (signal.aborted) return;
@@ -185,7 +185,7 @@ export class Playground {
     const length = view.to - view.from;
     const from = Math.max(0, edit.time - length / 5);
     this.view = { ...view, from, to: from + length, now: edit.time, selected: node };
-    this.editor.replace(edit.text());
+    this.editor.replace(edit.text(), this.standaloneText);
   }
 }
 

@@ -75,8 +75,12 @@ async function runNatively(): Promise<Record<string, number>> {
   return metrics;
 }
 
-test("crash the leader, see a new one, and reproduce the run from its link and its file", async () => {
+test("crash the leader, see a new one, and reproduce the run from its link and its file", async (context) => {
+  const started = Date.now();
   const original = await open("");
+  const opened = Date.now();
+  native("run", "raft/leader-crash", "--out", folder);
+  context.diagnostic(`first scenario: ${servedBytes} bytes, ${opened - started} ms in Chromium, ${Date.now() - opened} ms natively`);
   await seek(0.1);
   const [leader] = await leaders();
   await page.click(".spot.thick");
@@ -115,7 +119,9 @@ test("one scenario of every protocol has the native digest and needs at most 3 M
 });
 
 test("node and link faults start and end at the cursor", async () => {
-  await openText(RAFT);
+  await openText(`${RAFT}heal = "3.5s"`);
+  await seek(0.95);
+  assert.ok(await page.isDisabled("#crash"));
   await page.selectOption("#node", "n2");
   for (const [index, button] of ["Crash", "Restart", "Pause", "Resume", "Isolate"].entries()) {
     await seek(0.2 + index / 10);
@@ -200,4 +206,15 @@ test("text from a link stays text", async () => {
   assert.ok((await page.innerText("#problems")).includes(markup));
   await open(`#scenario=${encodeURIComponent(markup)}`);
   assert.ok((await page.innerText("#notice")).includes(markup));
+});
+
+test("a file opens in UTF-8 and UTF-16, and other encodings are rejected", async () => {
+  const expected = await openText(RAFT);
+  for (const encoding of ["utf8", "utf16le"] as const) {
+    await openText("");
+    await page.setInputFiles("#file", { name: "a.toml", mimeType: "text/plain", buffer: Buffer.from(`\ufeff${RAFT.replaceAll("\n", "\r\n")}`, encoding) });
+    assert.equal(await page.innerText("[data-state=ready] #status"), expected);
+  }
+  await page.setInputFiles("#file", { name: "a.toml", mimeType: "text/plain", buffer: Buffer.from(`# é\n${RAFT}`, "latin1") });
+  assert.match(await page.innerText("#notice:visible"), /a.toml is not UTF-8/);
 });

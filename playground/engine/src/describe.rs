@@ -29,6 +29,7 @@ pub(crate) fn scenario(
         "protocol": entry.name,
         "seed": plan.seed.to_string(),
         "duration": plan.duration.0,
+        "heal": loaded.plan_for(plan.seed)?.heal.map(|time| time.0),
         "timers": entry.timers,
         "bugs": Value::from_iter(bugs),
         "axes": Value::from_iter(variants.axes.iter().map(|axis| axis.key.as_str())),
