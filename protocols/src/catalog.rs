@@ -29,6 +29,8 @@ static ENTRIES: [Entry; 27] = [
     messaging::KAFKA,
     messaging::MESSAGE_QUEUE,
     storage::SHARED_SET,
+    storage::DHT,
+    coordination::GOSSIP,
     coordination::LOCK,
     coordination::BANK,
     coordination::TRANSACTIONS,

@@ -10,6 +10,7 @@ use serde::Deserialize;
 pub const BUILT_IN: &str = concat!(
     include_str!("../gallery/gallery.toml"),
     include_str!("../gallery/time.toml"),
+    include_str!("../gallery/gossip.toml"),
     include_str!("../gallery/paxos.toml"),
     include_str!("../gallery/raft.toml"),
     include_str!("../gallery/consul.toml"),
@@ -19,6 +20,7 @@ pub const BUILT_IN: &str = concat!(
     include_str!("../gallery/streams.toml"),
     include_str!("../gallery/pipeline.toml"),
     include_str!("../gallery/load-balancing.toml"),
+    include_str!("../gallery/dht.toml"),
     include_str!("../gallery/services.toml"),
     include_str!("../gallery/transactions.toml"),
     include_str!("../gallery/disaster-recovery.toml"),

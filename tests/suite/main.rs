@@ -15,6 +15,7 @@ mod evidence;
 #[cfg(target_os = "linux")]
 mod extremes;
 mod gallery;
+mod gossip_and_dht;
 mod histories;
 mod hunt;
 mod kafka;

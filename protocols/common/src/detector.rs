@@ -68,7 +68,7 @@ impl Detector {
         Detector::accrual(model, &[mean - deviation, mean.saturating_add(deviation)].map(Span), now)
     }
 
-    /// Makes a normal detector use the exact distribution, as the paper does.
+    /// Makes a normal detector use the exact distribution and sample every gap, as the paper does.
     #[must_use]
     pub fn exact(mut self) -> Detector {
         if let Model::Normal { is_exact, score, .. } = &mut self.model {
@@ -91,7 +91,9 @@ impl Detector {
             Model::Exponential { max_interval, .. } if interval <= max_interval => {
                 self.sample(interval);
             }
-            Model::Normal { .. } if self.is_available(now) => self.sample(interval),
+            Model::Normal { is_exact, .. } if is_exact || self.is_available(now) => {
+                self.sample(interval);
+            }
             _ => {}
         }
         self.last = now;

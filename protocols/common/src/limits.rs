@@ -1,6 +1,7 @@
 //! Limits that protocol configurations share. `docs/limits.md` lists them.
 
 use rehearsal_sim::protocol::Remark;
+use rehearsal_sim::time::Span;
 use schemars::Schema;
 
 /// The most node pairs for which a protocol keeps state.
@@ -49,4 +50,27 @@ pub fn pairs(key: &'static str, nodes: u32, peers: u32) -> Option<Remark> {
 pub fn hash_entries(key: &'static str, nodes: u32, entries: u32) -> Option<Remark> {
     let what = format!("hash ring or table entries ({nodes} nodes x {entries})");
     product(key, &what, &[nodes, entries], MAX_HASH_ENTRIES)
+}
+
+/// Rejects an interval that is zero or longer than a day.
+#[must_use]
+pub fn interval(key: &'static str, interval: Span) -> Option<Remark> {
+    (interval == Span::ZERO || interval > Span::secs(86_400)).then(|| Remark {
+        is_error: true,
+        key,
+        message: format!("`{key}` must be longer than zero and at most 24h"),
+        help: "remove the setting to use the default".to_owned(),
+    })
+}
+
+/// Rejects per-node overrides of settings in `table`. Each key comes with whether it was overridden.
+#[must_use]
+pub fn cluster_wide(table: &str, keys: &[(&'static str, bool)]) -> Vec<Remark> {
+    let error = |&(key, _): &(&'static str, bool)| Remark {
+        is_error: true,
+        key,
+        message: format!("`{key}` must be the same on all nodes"),
+        help: format!("set it in `[{table}]`"),
+    };
+    keys.iter().filter(|(_, differs)| *differs).map(error).collect()
 }

@@ -16,3 +16,5 @@ pub static ZOOKEEPER: Entry = Entry::of::<crate::zookeeper::ZooKeeper>();
 pub static CONSUL: Entry = Entry::of::<crate::consul::Consul>();
 /// The `akka` protocol.
 pub static AKKA: Entry = Entry::of::<crate::akka::Akka>();
+/// The `gossip` protocol.
+pub static GOSSIP: Entry = Entry::of::<crate::gossip::Gossip>();

@@ -7,6 +7,9 @@ pub mod bank;
 mod consul;
 pub mod controller;
 mod duration_limits;
+#[cfg(not(test))]
+#[cfg(not(test))]
+mod gossip;
 pub mod lock;
 #[cfg(not(test))]
 mod transactions;

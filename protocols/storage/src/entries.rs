@@ -14,3 +14,5 @@ pub static DISASTER_RECOVERY: Entry = Entry::of::<crate::disaster_recovery::Disa
 pub static HADOOP: Entry = Entry::of::<crate::hadoop::Hadoop>();
 /// The `cassandra` protocol.
 pub static CASSANDRA: Entry = Entry::of::<crate::cassandra::Cassandra>();
+/// The `dht` protocol.
+pub static DHT: Entry = Entry::of::<crate::dht::Dht>();

@@ -6,6 +6,9 @@ mod cassandra;
 pub mod counter;
 #[cfg_attr(test, allow(dead_code))]
 mod hadoop;
+#[cfg(not(test))]
+#[cfg(not(test))]
+mod dht;
 pub mod primary_backup;
 pub mod shared_set;
 

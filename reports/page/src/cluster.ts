@@ -7,6 +7,7 @@ import { cutLinks } from "./cuts";
 import { graphPanel } from "./graph";
 import { logs } from "./logs";
 import { names, type Name, type Spot } from "./names";
+import { overlayPanel } from "./overlay";
 import { ownQueues, queuePanels } from "./queues";
 import { ringPanel } from "./ring";
 import { told1 } from "./diagram";
@@ -33,7 +34,8 @@ export function cluster(trace: Trace, scene: Scene, size: number, selected: numb
     cutLinks(trace, scene.now, at) + underWay(trace, scene, at) + spots.map((spot) => disc(trace, scene, spot, said.get(spot.node), spot.node === selected, circle.colours?.get(trace.name(spot.node)) ?? "")).join("");
   const nodesHigh = Math.max(...spots.map((spot) => spot.y + spot.r + font * 1.7), 0);
   let height = 0;
-  const all = [...above, { drawn, height: nodesHigh }, ...below].map((panel) => {
+  const overlay = overlayPanel(trace, scene, size, selected);
+  const all = [...above, overlay.height ? overlay : { drawn, height: nodesHigh }, ...below].map((panel) => {
     const y = height;
     height += panel.height;
     return panel.height ? `<g transform="translate(0 ${px(y)})">${panel.drawn}</g>` : "";

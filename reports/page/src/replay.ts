@@ -9,6 +9,7 @@ import { help, landmarks } from "./landmarks";
 import { layOut, pick, SCALES, type Layout, type Scene } from "./layout";
 import { address, broken, endOfStep, jump, opening, readAddress, step } from "./moves";
 import { brush, overview } from "./overview";
+import { position } from "./overlay";
 import { edges, ring } from "./shapes";
 import { summary } from "./summary";
 import { Trace, type Facts, type Mark } from "./trace";
@@ -83,7 +84,7 @@ class Replay {
       `<div class="stage"><div class="diagram"></div><aside><div class="summary"></div><div class="picture"></div><div class="told" aria-live="polite"></div><div class="state"></div></aside></div>` +
       (isFirst ? `<p class="help">${escape(help(trace))}</p>` : "");
     // Some shapes need room.
-    body.classList.toggle("broad", trace.has(edges) || trace.has(ring));
+    body.classList.toggle("broad", trace.has(edges) || trace.has(ring) || trace.has(position));
     body.classList.toggle("steady", !trace.hasEpochs && trace.standings.every((all) => all.length < 2));
     run.append(body);
     this.part = (name) => body.querySelector<HTMLElement>(`.${name}`)!;

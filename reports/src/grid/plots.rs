@@ -131,12 +131,18 @@ impl Grid<'_> {
         let title = format!("{} by {}", y.name, x.name.to_lowercase());
         let x = Axis::horizontal(x, &all(xy::x_values));
         let values = all(xy::y_values);
-        let may_be_log = (key.ends_with("_ns") || x.is_log()) && !values.contains(&0.0);
+        let has_zero = values.contains(&0.0);
+        let may_be_log = matches!(against, Against::Metric(_))
+            || (key.ends_with("_ns") || x.is_log()) && !has_zero;
         let y = if may_be_log { Axis::auto(y, &values) } else { Axis::from_zero(y, &values) };
         let caption = self.caption(
             if style == Style::Markers { "bars span" } else { "shading spans" },
             key == THROUGHPUT || against == Against::Throughput,
-        );
+        ) + if y.is_log() && has_zero {
+            " Zero is drawn at the bottom of the axis."
+        } else {
+            ""
+        };
         let flag = if self.has_operations() { "overloaded" } else { "" };
         let figure = |(number, series): (u32, &Vec<Series>)| {
             let title = match charts.len() {

@@ -235,3 +235,17 @@ fn differences_are_a_table_and_a_picture() {
     assert!(page.contains("the same in every seed") && page.contains("too few seeds"));
     assert!(page.contains("A: point 1"));
 }
+
+#[test]
+fn detectors_share_one_plot_of_false_positives_against_detection_time() {
+    let mut compared = matrix(&[3, 2], &[records::leader_crash()]);
+    assert!(!page(&compared).contains("False positives"));
+    for (point, variant) in (0..).zip(&mut compared.variants) {
+        variant.heads[0].metrics.insert("detection_mean_ns".into(), point * 1_000_000);
+        variant.heads[0].metrics.insert("false_positives".into(), 90 - point);
+    }
+    let plots = plots(&compared);
+    let csv = &named(&plots, "false-positives-by-detection-mean").csv;
+    assert!(csv.contains(",5,85,"), "{csv}");
+    assert!(!csv.contains(",90,"), "a point without a detection has no position: {csv}");
+}

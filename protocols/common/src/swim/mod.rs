@@ -8,6 +8,8 @@ mod dissemination;
 mod probe;
 mod suspicion;
 
+use std::fmt;
+
 use rehearsal_sim::kinds;
 use rehearsal_sim::protocol::{self, NodeId};
 use rehearsal_sim::time::{LocalTime, Span};
@@ -43,12 +45,18 @@ pub enum Status {
 }
 
 /// A claim about a member's status.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Update {
     node: NodeId,
     incarnation: u32,
     status: Status,
     from: NodeId,
+}
+
+impl fmt::Debug for Update {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:?} {:?}({})", self.node, self.status, self.incarnation)
+    }
 }
 
 /// Identifies a probe.

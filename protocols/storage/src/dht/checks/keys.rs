@@ -1,0 +1,87 @@
+//! Tracks the copies of every key.
+
+use std::collections::BTreeMap;
+
+use rehearsal_sim::assessment::Assessment;
+use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Monitor, Note};
+use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::time::SimTime;
+
+use crate::dht::Event;
+
+#[derive(Default)]
+struct Key {
+    /// The time of the first acknowledged write.
+    written: Option<SimTime>,
+    /// The holders, each with its number of earlier crashes. A crash leaves the entry in place,
+    /// because a node cannot prevent the loss of a copy that it has handed over.
+    copies: Vec<(NodeId, u32)>,
+}
+
+struct Keys {
+    cluster: Cluster,
+    keys: BTreeMap<u64, Key>,
+    crashes: Vec<u32>,
+    discarded: u64,
+    missed_reads: u64,
+}
+
+pub(super) fn monitor(cluster: &Cluster) -> Box<dyn Monitor<Event>> {
+    let crashes = vec![0; cluster.voters];
+    Box::new(Keys {
+        cluster: cluster.clone(),
+        keys: BTreeMap::new(),
+        crashes,
+        discarded: 0,
+        missed_reads: 0,
+    })
+}
+
+impl Monitor<Event> for Keys {
+    fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
+        let holder = (note.node, self.crashes[note.node.index()]);
+        match *note.event {
+            Event::Stored(key) => self.keys.entry(key).or_default().copies.push(holder),
+            Event::Written(key) => {
+                self.keys.entry(key).or_default().written.get_or_insert(note.at);
+            }
+            Event::NotFound { key, after } => {
+                let written = self.keys.get(&key).and_then(|key| key.written);
+                self.missed_reads += u64::from(written.is_some_and(|at| at + after < note.at));
+            }
+            Event::Discarded(key) => {
+                self.discarded += 1;
+                let copies = &mut self.keys.entry(key).or_default().copies;
+                if let Some(index) = copies.iter().position(|copy| *copy == holder) {
+                    copies.swap_remove(index);
+                }
+                if copies.is_empty() {
+                    let message =
+                        format!("{} deleted the only copy of k{key}", self.cluster.name(note.node));
+                    return Err(Breach { message, nodes: vec![note.node] });
+                }
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn crashed(&mut self, node: NodeId, _: SimTime) {
+        self.crashes[node.index()] += 1;
+    }
+
+    fn examined(&self) -> Option<Evidence> {
+        Some(Evidence::new(self.discarded, "handovers"))
+    }
+
+    fn finish(&mut self, run: &mut Assessment) -> Result<(), Breach> {
+        let is_gone = |(node, crashes): &(NodeId, u32)| *crashes < self.crashes[node.index()];
+        let lost = self
+            .keys
+            .values()
+            .filter(|key| key.written.is_some() && key.copies.iter().all(is_gone));
+        run.set_metric("keys_lost", lost.count() as u64);
+        run.set_metric("missed_reads", self.missed_reads);
+        Ok(())
+    }
+}
