@@ -13,7 +13,7 @@ use rehearsal_sim::catalog::Entry;
 /// Every bundled protocol, in the order of `rehearsal list protocols`.
 pub const CATALOG: &[Entry] = &ENTRIES;
 
-static ENTRIES: [Entry; 27] = [
+static ENTRIES: [Entry; 36] = [
     consensus::RAFT,
     consensus::RAFT_LOG,
     consensus::MULTI_PAXOS,

@@ -23,7 +23,7 @@ fn every_famous_demo_is_there() {
     };
     let wanted = [
         numbered("T", &[1, 2, 3]),
-        numbered("F", &[1]),
+        numbered("F", &[1, 2, 3, 4, 5]),
         numbered("P", &(1..=6).collect::<Vec<_>>()),
         numbered("R", &(1..=14).collect::<Vec<_>>()),
         numbered("K", &(1..=8).collect::<Vec<_>>()),
@@ -31,7 +31,13 @@ fn every_famous_demo_is_there() {
         numbered("DP", &(1..=8).collect::<Vec<_>>()),
         numbered("L", &(1..=12).collect::<Vec<_>>()),
         numbered("MQ", &[1]),
-        numbered("H", &[1, 2]),
+        numbered("H", &[1, 2, 3, 4, 5, 6, 7]),
+        numbered("Q", &[1, 2, 3, 4, 5, 6, 9, 10]),
+        numbered("Z", &[1, 2]),
+        numbered("HD", &[1, 2, 3]),
+        numbered("CO", &[1, 2, 3]),
+        numbered("AK", &[1, 2, 3]),
+        numbered("CA", &[1, 2, 3]),
     ];
     let wanted: BTreeSet<String> = wanted.concat().into_iter().collect();
     let found: BTreeSet<String> = gallery().demos.into_iter().map(|demo| demo.id).collect();

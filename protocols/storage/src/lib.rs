@@ -4,11 +4,11 @@
 #[cfg_attr(test, allow(dead_code))]
 mod cassandra;
 pub mod counter;
-#[cfg_attr(test, allow(dead_code))]
-mod hadoop;
 #[cfg(not(test))]
 #[cfg(not(test))]
 mod dht;
+#[cfg_attr(test, allow(dead_code))]
+mod hadoop;
 pub mod primary_backup;
 pub mod shared_set;
 
