@@ -76,13 +76,15 @@ impl Config {
             ),
             ("probe_interval", self.probe_interval <= hour, "at most 1h"),
             ("push_pull_interval", self.push_pull_interval <= hour, "at most 1h"),
+            ("suspicion_max_timeout_mult", self.suspicion_max_timeout_mult > 0, "at least 1"),
+            ("awareness_max_multiplier", self.awareness_max_multiplier > 0, "at least 1"),
+            ("retransmit_mult", self.retransmit_mult > 0, "at least 1"),
         ];
         let error = |(key, _, rule)| Remark {
             is_error: true,
             key,
             message: format!("`{key}` must be {rule}"),
-            help: "memberlist probes every 1s with a 500ms timeout, and exchanges state every 30s"
-                .to_owned(),
+            help: "remove the setting to use memberlist's default".to_owned(),
         };
         rules.into_iter().filter(|(_, holds, _)| !holds).map(error).collect()
     }
