@@ -1,4 +1,7 @@
-//! The metrics that compare gossip and DHT nodes with the true state of the cluster.
+//! The limits of gossip and DHT settings, and the metrics that use the true state of the cluster.
+
+use rehearsal::protocols::catalog::CATALOG;
+use rehearsal::scenarios::{Request, load_all};
 
 use crate::support::{bundled, run};
 
@@ -40,4 +43,18 @@ fn chord_restores_its_replicas_between_crashes() {
     };
     assert!(lost("dht.replicas=1") > 10);
     assert_eq!(lost("dht.replicas=2"), 0);
+}
+
+#[test]
+fn zero_counts_are_rejected() {
+    for (scenario, keys) in [
+        ("dht/join", "dht.successors dht.replicas dht.k dht.alpha dht.attempts"),
+        ("gossip/swim", "gossip.fanout gossip.threshold gossip.swim.retransmit_mult"),
+    ] {
+        for key in keys.split(' ') {
+            let request = Request { set: &[format!("{key}=0")], ..Request::of(scenario) };
+            let error = load_all(&request, CATALOG).map(drop).expect_err(key).to_string();
+            assert!(error.contains("at least"), "{key}: {error}");
+        }
+    }
 }

@@ -187,7 +187,15 @@ metric.uninformed = { max = 0 }
         remarks.extend(limits::interval("round", self.round));
         remarks.extend(limits::interval("heartbeat_interval", self.heartbeat_interval));
         remarks.extend(limits::interval("rumour_interval", self.rumour_interval));
-        if self.detector.is_swim() && self.threshold.is_some_and(|mult| mult.fract() != 0.0) {
+        remarks.extend(limits::required("fanout", self.fanout, "a round needs a contact"));
+        if self.threshold.is_some_and(|threshold| threshold < 0.5) {
+            remarks.push(error(
+                "threshold",
+                "`threshold` must be at least 0.5",
+                "typical values are 3 to 12",
+            ));
+        } else if self.detector.is_swim() && self.threshold.is_some_and(|mult| mult.fract() != 0.0)
+        {
             remarks.push(error(
                 "threshold",
                 "`threshold` must be a whole number for SWIM",

@@ -100,6 +100,18 @@ metric.last_wrong_lookup_ms = { max = 15_000 }
         ];
         let mut remarks: Vec<_> =
             intervals.into_iter().filter_map(|(key, span)| limits::interval(key, span)).collect();
+        for (key, count) in [("replicas", self.replicas), ("k", self.k), ("alpha", self.alpha)] {
+            remarks.extend(limits::required(
+                key,
+                u32::from(count > 0),
+                "an operation needs a node to contact",
+            ));
+        }
+        remarks.extend(limits::required(
+            "attempts",
+            self.attempts,
+            "it includes the first transmission",
+        ));
         let default = Config::default();
         let chord = [
             ("successors", self.successors != default.successors),
