@@ -204,8 +204,11 @@ fn settings_for_more_nodes_than_exist_warn() {
 #[test]
 fn swarms_generate_scenarios_for_short_runs_and_slow_networks() {
     for entry in CATALOG {
-        let text =
+        let mut text =
             format!("protocol = '{}'\nduration = '2s'\nswarm.profiles.everything = 1", entry.name);
+        if entry.name == "disaster-recovery" {
+            text += "\nswarm.sizes = [2]";
+        }
         for setting in ["duration=500ms", "duration=1us", "network.latency=50000d"] {
             let request = Request { set: &[setting.to_owned()], ..Request::of("case") };
             let loaded = load_text(text.as_bytes(), &request, CATALOG).unwrap();

@@ -84,10 +84,13 @@ fn integer_ranges_match_what_protocols_accept() {
         let heading = format!("`[{}]`", entry.name);
         let section = page.split("\n## ").find(|section| section.starts_with(&heading)).unwrap();
         let mut text = format!("protocol = '{}'\nduration = '1s'\n", entry.name);
-        if entry.name == "dataflow" {
-            // Enough workers for one slot each.
-            text += "cluster.workers = 50";
-        }
+        // Make room for keys that other settings limit.
+        text += match entry.name {
+            "dataflow" => "cluster.workers = 50",
+            "dht" => "dht = { successors = 64, replicas = 1 }",
+            "transactions" => "cluster.participants = 64",
+            _ => "",
+        };
         for row in section.lines() {
             let [key, "integer", range, ..] = row.split(" | ").collect::<Vec<_>>()[..] else {
                 continue;

@@ -164,6 +164,7 @@ const KEYS: &[&str] = &[
     "restart_after",
     "retransmit_timeout",
     "ring",
+    "roles",
     "samples",
     "scale",
     "sd",

@@ -6,7 +6,7 @@ use rehearsal_scenarios::library::ALL;
 
 #[test]
 fn every_topic_folder_is_bundled() {
-    let others = ["src", "tests", "target", "gallery", "maelstrom", "validation"];
+    let others = ["src", "tests", "target", "exercises", "gallery", "maelstrom", "validation"];
     let mut folders: Vec<String> = fs::read_dir(env!("CARGO_MANIFEST_DIR"))
         .unwrap()
         .map(Result::unwrap)
