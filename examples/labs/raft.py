@@ -39,7 +39,7 @@ class Node:
     def load(self) -> list[Any]:
         """Returns the stored records, oldest first. Call it at startup."""
         self.send("rehearsal", "load")
-        return json.loads(input())["body"]["values"]
+        return list(json.loads(input())["body"]["values"])
 
     def tick(self) -> None:
         """Runs every TICK seconds."""
@@ -110,7 +110,7 @@ class Raft(Node):
             self.save_vote(body["term"], None)
             self.leader = None
             self.become("follower")
-        return body["term"] == self.term
+        return bool(body["term"] == self.term)
 
     def log_position(self) -> list[int]:
         return [self.log[-1]["term"], len(self.log)]

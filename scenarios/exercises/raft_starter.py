@@ -50,7 +50,7 @@ class Node:
     def load(self) -> list[Any]:
         """Returns the stored records, oldest first. Call it at startup."""
         self.send("rehearsal", "load")
-        return json.loads(input())["body"]["values"]
+        return list(json.loads(input())["body"]["values"])
 
     def tick(self) -> None:
         """Runs every TICK seconds."""

@@ -25,7 +25,7 @@ class SchemaTest(unittest.TestCase):
         files = [
             file
             for file in (ROOT / "scenarios").glob("*/**/*.toml")
-            if file.relative_to(ROOT).parts[1] not in ("gallery", "tests")
+            if file.relative_to(ROOT).parts[1] not in ("exercises", "gallery", "tests")
             and not file.name.endswith(".expect.toml")
         ]
         self.assertGreater(len(files), 100)
