@@ -16,6 +16,7 @@ mod evidence;
 mod extremes;
 mod gallery;
 mod gossip_and_dht;
+mod hadoop;
 mod histories;
 mod hunt;
 mod kafka;

@@ -148,6 +148,11 @@ impl Config {
         Span(millis(self.socket_timeout_ms).0 / 12 * (12 + nodes as u64))
     }
 
+    /// The time between the progress reports of a slow transfer.
+    pub(super) fn streaming_interval(&self) -> Span {
+        millis((self.socket_timeout_ms.min(self.fetch_timeout_ms) / 3).max(100))
+    }
+
     /// The bytes that `maps` map tasks produce for one reduce task.
     pub(super) fn partition_bytes(&self, maps: usize) -> u64 {
         maps as u64 * u64::from(self.block_size) * u64::from(self.shuffle_percent)

@@ -36,6 +36,8 @@ pub(crate) enum Message {
         op: u64,
         replica: Option<Block>,
     },
+    /// Stands for the partial data of a slow read, write or fetch, which restarts its timeout.
+    Streaming(u64),
     Transfer(Block),
     /// From a DataNode to itself, when its disk has written a transferred block.
     TransferWritten(Block),
@@ -114,6 +116,7 @@ kinds!(Message {
     PacketAck,
     ReadBlock,
     BlockData,
+    Streaming,
     Transfer,
     TransferWritten,
     Heartbeat,
@@ -167,6 +170,7 @@ impl protocol::Message for Message {
 pub(crate) enum Timer {
     Heartbeat,
     Disk,
+    Streaming,
     DownstreamAck(u64),
     Operation(u64),
     RenewLease(u64),
@@ -180,6 +184,7 @@ pub(crate) enum Timer {
 kinds!(Timer {
     Heartbeat,
     Disk,
+    Streaming,
     DownstreamAck,
     Operation,
     RenewLease,

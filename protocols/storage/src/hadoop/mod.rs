@@ -87,6 +87,8 @@ impl Protocol for Hadoop {
         "missing_blocks_max",
         "under_replicated_blocks_max",
         "re_replication_ms_max",
+        "under_replicated_at_ms_max",
+        "re_replicated_at_ms_max",
         "jobs_submitted",
         "jobs_failed",
         "volume_failures",
@@ -220,6 +222,13 @@ impl Protocol for Hadoop {
             ("re_replication_ns", "re_replication_ms_max"),
         ] {
             run.set_metric(duration, run.metric(gauge).unsigned_abs() * 1_000_000);
+        }
+        if run.metric("dead_datanodes") == 0 {
+            run.unchecked(&["dead_after_ns", "dead_after_ms_max"], "no DataNode was declared dead");
+        }
+        if run.metric("re_replicated_at_ms_max") <= run.metric("under_replicated_at_ms_max") {
+            let reason = "re-replication did not start or did not finish";
+            run.unchecked(&["re_replication_ns", "re_replication_ms_max"], reason);
         }
         if run.metric("jobs_succeeded") > 0 {
             return run.job(JobStatus::Finished);

@@ -37,6 +37,8 @@ pub(super) struct BlockManager {
     replicas: Vec<Vec<(NodeId, Block)>>,
     pub(super) needs_scan: bool,
     degraded_since: Option<LocalTime>,
+    /// The blocks without a live replica at the last scan.
+    missing: usize,
 }
 
 fn sort_by(nodes: &mut [NodeId], key: &dyn Fn(NodeId) -> u64) {
@@ -64,7 +66,7 @@ impl BlockManager {
         fx.gauge("copysets", copysets(&replicas) as i64);
         fx.arm(Timer::DeadNodes, fx.config().dead_interval());
         let nodes = vec![node; layout.nodes as usize];
-        BlockManager { layout, nodes, replicas, needs_scan: true, degraded_since: None }
+        BlockManager { layout, nodes, replicas, needs_scan: true, degraded_since: None, missing: 0 }
     }
 
     pub(super) fn receive(&mut self, from: NodeId, message: &Message, fx: &mut Fx<'_>) {
@@ -266,9 +268,14 @@ impl BlockManager {
         ] {
             fx.max_level_of(&lane, title, count as u64);
         }
+        // Losing the last replica also ends under-replication, but is not a repair.
+        let has_lost_blocks = missing > std::mem::replace(&mut self.missing, missing);
+        let now_ms = (fx.now().0 / 1_000_000) as i64;
         if under_replicated > 0 {
+            fx.gauge("under_replicated_at_ms", now_ms);
             self.degraded_since.get_or_insert(fx.now());
-        } else if let Some(since) = self.degraded_since.take() {
+        } else if let Some(since) = self.degraded_since.take().filter(|_| !has_lost_blocks) {
+            fx.gauge("re_replicated_at_ms", now_ms);
             fx.gauge("re_replication_ms", (fx.now().since(since).0 / 1_000_000) as i64);
         }
     }

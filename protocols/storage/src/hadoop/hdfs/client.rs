@@ -99,12 +99,13 @@ impl Client {
         input: &Input<Hadoop>,
         fx: &mut Fx<'_>,
     ) -> Option<(u64, Outcome<()>)> {
-        use Message::{BlockData, PacketAck};
+        use Message::{BlockData, PacketAck, Streaming};
         let (id, peer, message) = match *input {
             Input::Message { from, ref body } => match *body {
-                Message::Response { op, .. } | BlockData { op, .. } | PacketAck { op, .. } => {
-                    (op, Some(from), Some(body))
-                }
+                Message::Response { op, .. }
+                | BlockData { op, .. }
+                | PacketAck { op, .. }
+                | Streaming(op) => (op, Some(from), Some(body)),
                 _ => return None,
             },
             Input::Refused { to, quote, .. } => (quote, Some(to), None),
@@ -213,6 +214,14 @@ impl Operation {
                 Response::Standby | Response::RetryLater => self.retry(fx),
                 Response::Denied => Some(Outcome::Failed),
             },
+            (State::Reading(..), Message::Streaming(_)) => {
+                fx.arm(Timer::Operation(self.id), millis(fx.config().socket_timeout_ms));
+                None
+            }
+            (State::Writing(_, pipeline), Message::Streaming(_)) => {
+                fx.arm(Timer::Operation(self.id), fx.config().pipeline_timeout(pipeline.len()));
+                None
+            }
             (State::Reading(block, nodes), Message::BlockData { replica, .. }) => {
                 let Some(replica) = replica.filter(|replica| replica.id == block.id) else {
                     return self.read_next(*block, nodes.clone(), fx);

@@ -23,6 +23,7 @@ struct Relay {
     upstream: NodeId,
     downstream: NodeId,
     written: LocalTime,
+    timeout: Span,
 }
 
 #[derive(Debug)]
@@ -82,6 +83,7 @@ impl DataNode {
                 fx.arm(Timer::Heartbeat, secs(fx.config().heartbeat_s));
             }
             Input::Timer(Timer::Disk) => self.disk.send_due(fx),
+            Input::Timer(Timer::Streaming) => self.disk.report_progress(fx),
             Input::Timer(Timer::DownstreamAck(op)) | Input::Refused { quote: op, .. } => {
                 if let Some(relay) = self.relays.iter().find(|relay| relay.op == op) {
                     self.acknowledge(relay.downstream, relay.block, Some(relay.downstream), fx);
@@ -95,6 +97,13 @@ impl DataNode {
         match *message {
             Message::Packet(ref packet) => self.write(from, packet, fx),
             Message::PacketAck { block, failed, .. } => self.acknowledge(from, block, failed, fx),
+            Message::Streaming(op) => {
+                if let Some(relay) = self.relays.iter().find(|r| (r.op, r.downstream) == (op, from))
+                {
+                    fx.arm(Timer::DownstreamAck(op), relay.timeout);
+                    fx.send(relay.upstream, Message::Streaming(op));
+                }
+            }
             Message::ReadBlock { op, block } => {
                 let replica = self.current(block, fx);
                 let read = self.disk.reserve(replica.map_or(0, Block::size), fx);
@@ -184,9 +193,10 @@ impl DataNode {
         let written = self.disk.reserve((block.bytes / PACKETS).into(), fx);
         if let Some((&downstream, rest)) = packet.downstream.split_first() {
             fx.send(downstream, Message::Packet(Packet { op, block, downstream: rest.to_vec() }));
-            fx.arm(Timer::DownstreamAck(op), fx.config().pipeline_timeout(packet.downstream.len()));
+            let timeout = fx.config().pipeline_timeout(packet.downstream.len());
+            fx.arm(Timer::DownstreamAck(op), timeout);
             self.relays.retain(|relay| relay.op != op);
-            self.relays.push(Relay { op, block, upstream, downstream, written });
+            self.relays.push(Relay { op, block, upstream, downstream, written, timeout });
         } else {
             self.disk.send_at(
                 written,
@@ -202,7 +212,9 @@ impl DataNode {
         let Some(at) = self.relays.iter().position(awaits) else { return };
         let Relay { op, upstream, written, .. } = self.relays.swap_remove(at);
         fx.disarm(Timer::DownstreamAck(op));
-        self.disk.send_at(written, upstream, Message::PacketAck { op, block, failed }, fx);
+        // A failure does not wait for the disk, or the upstream node could time out and drop this one.
+        let due = if failed.is_some() { fx.now() } else { written };
+        self.disk.send_at(due, upstream, Message::PacketAck { op, block, failed }, fx);
     }
 
     pub(crate) fn view(&self, view: &mut View) {

@@ -9,12 +9,16 @@ use rehearsal_sim::time::{LocalTime, Span};
 use crate::hadoop::bugs::Bug;
 use crate::hadoop::{Fx, Message, Timer};
 
+/// Transfers further back in the queue report no progress, and can time out.
+const MAX_STREAMS: usize = 256;
+
 #[derive(Debug, Default)]
 pub(crate) struct Disk {
     busy_until: LocalTime,
     throttled_until: LocalTime,
     /// Sorted by send time.
     waiting: VecDeque<(LocalTime, NodeId, Message)>,
+    is_streaming: bool,
 }
 
 fn extend(until: &mut LocalTime, nanos: u64, fx: &Fx<'_>) -> LocalTime {
@@ -38,6 +42,26 @@ impl Disk {
         let position = self.waiting.partition_point(|other| other.0 <= at);
         self.waiting.insert(position, (at, to, body));
         self.send_due(fx);
+        let interval = fx.config().streaming_interval();
+        if at > fx.now() + interval && !std::mem::replace(&mut self.is_streaming, true) {
+            fx.arm(Timer::Streaming, interval);
+        }
+    }
+
+    /// Socket timeouts limit silence, not the duration of a transfer.
+    pub(super) fn report_progress(&mut self, fx: &mut Fx<'_>) {
+        use Message::{BlockData, MapOutput, PacketAck};
+        for (_, to, body) in self.waiting.iter().take(MAX_STREAMS) {
+            if let BlockData { op, .. } | PacketAck { op, .. } | MapOutput { attempt: op, .. } =
+                body
+            {
+                fx.send(*to, Message::Streaming(*op));
+            }
+        }
+        self.is_streaming = !self.waiting.is_empty();
+        if self.is_streaming {
+            fx.arm(Timer::Streaming, fx.config().streaming_interval());
+        }
     }
 
     pub(super) fn send_due(&mut self, fx: &mut Fx<'_>) {

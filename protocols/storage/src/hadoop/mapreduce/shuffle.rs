@@ -75,6 +75,12 @@ impl Shuffle {
         }
     }
 
+    pub(super) fn extend_deadline(&mut self, host: NodeId, fx: &Fx<'_>) {
+        if let Some(fetch) = self.fetches.iter_mut().find(|fetch| fetch.host == host) {
+            fetch.deadline = fx.now() + millis(fx.config().fetch_timeout_ms);
+        }
+    }
+
     /// Merges a host's response. Without any output, the fetch has failed.
     pub(super) fn receive(&mut self, host: NodeId, parts: &[(TaskId, Counts)], fx: &Fx<'_>) {
         for (map, pairs) in parts {

@@ -110,6 +110,11 @@ impl Worker {
                         fx,
                     );
                 }
+                Message::Streaming(id) => {
+                    if let Some(reduce) = self.containers.iter_mut().find(|c| c.attempt.id == *id) {
+                        reduce.shuffle.extend_deadline(from, fx);
+                    }
+                }
                 Message::MapOutput { attempt, parts, bytes } => {
                     fx.count("shuffle_bytes", *bytes);
                     plot_transfer("shuffle", *bytes, fx);
