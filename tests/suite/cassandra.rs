@@ -3,7 +3,7 @@
 use rehearsal::protocols::catalog::CATALOG;
 use rehearsal::scenarios::{Request, load_text};
 use rehearsal::sim::plan::Watch;
-use rehearsal::sim::record::Head;
+use rehearsal::sim::record::{Head, Judgement};
 
 /// Runs 100 writes through n1 on four servers.
 fn run(tables: &str) -> Result<Head, String> {
@@ -66,4 +66,10 @@ fn a_replaced_server_is_no_longer_needed() {
                     [[fault]]\nat = '2s'\ncrash = 'n4'");
     let head = head.unwrap();
     assert_eq!((head.operations.ok, head.metrics["divergent_rows"]), (100, 0));
+}
+
+#[test]
+fn staleness_is_inconclusive_without_reads() {
+    let head = run("[[expect]]\nmetric.stale_reads = { max = 0 }").unwrap();
+    assert_eq!(head.verdict, Judgement::Inconclusive);
 }

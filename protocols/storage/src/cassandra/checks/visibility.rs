@@ -150,6 +150,14 @@ impl Monitor<Event> for Visibility {
         run.set_metric("longest_staleness_ns", self.longest_staleness.0);
         run.set_metric("resurrected_reads", self.resurrected_reads);
         run.set_metric("shadowed_writes", self.shadowed_writes);
+        if self.behind[0] == 0 {
+            let reason = "no read was measured";
+            run.unchecked(&BEHIND.map(|(_, name)| name)[1..], reason);
+            run.unchecked(
+                &["stale_first_reads", "longest_staleness_ns", "resurrected_reads"],
+                reason,
+            );
+        }
         Ok(())
     }
 }
