@@ -36,6 +36,7 @@ pub(crate) struct Site {
     database: Database,
     shipper: Shipper,
     uploader: Uploader,
+    has_confirmation: bool,
     vault: Vault,
     /// Shipped entries that arrived out of order, by index.
     early: BTreeMap<usize, Entry>,
@@ -148,6 +149,7 @@ impl Site {
                 fx.note(Event::Confirmed(mirrored.max(backed_up)));
                 self.shipper.confirm(mirrored, fx);
                 self.uploader.confirmed = backed_up;
+                self.has_confirmation = true;
             }
             (Message::FetchBackup, _) => {
                 fx.send(from, Message::Fetched(self.vault.newest_before_delete(fx)));
@@ -224,15 +226,7 @@ impl Site {
                 fx.send(RECOVERY, Message::Heartbeat);
                 self.shipper.heartbeat(fx);
                 self.uploader.heartbeat(fx);
-                let lag = self
-                    .database
-                    .position
-                    .saturating_sub(self.shipper.mirrored.max(self.uploader.confirmed));
-                fx.max_level_of(
-                    &self.lane,
-                    "Not yet at the recovery site (log entries)",
-                    lag as u64,
-                );
+                self.plot_lag(fx);
                 fx.arm(timer, config.heartbeat);
             }
             (Timer::Backup, _) => {
@@ -268,6 +262,15 @@ impl Site {
                 self.uploader.start(&self.database, fx);
             }
             _ => {}
+        }
+    }
+
+    fn plot_lag(&self, fx: &mut Fx<'_>) {
+        // After a restart, the lag is unknown until the recovery site reports its position.
+        if self.has_confirmation || fx.incarnation() == 0 {
+            let stored = self.shipper.mirrored.max(self.uploader.confirmed);
+            let lag = self.database.position.saturating_sub(stored) as u64;
+            fx.max_level_of(&self.lane, "Not yet at the recovery site (log entries)", lag);
         }
     }
 
