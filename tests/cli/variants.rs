@@ -315,3 +315,12 @@ fn a_matrix_prints_the_key_figures_that_differ() {
     let out = Place::new().run(&["run", "message-queue/poison", "--seeds", "0..1"]).out;
     assert!(out.contains("dead letters") && !out.contains("duplicates"), "{out}");
 }
+
+#[test]
+fn a_key_figure_that_was_not_evaluated_has_no_value_in_the_table() {
+    let out = Place::new().run_line("run disaster-recovery/backup-or-mirror").exits(0).out;
+    let rows = out.split_once("RTO, delete\n").expect(&out).1.lines();
+    // Only the even points have a backup to restore.
+    let is_blank: Vec<bool> = rows.take(4).map(|row| row.ends_with(" -")).collect();
+    assert_eq!(is_blank, [true, false, true, false], "{out}");
+}

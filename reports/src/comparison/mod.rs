@@ -145,7 +145,7 @@ impl Variant {
 
     /// The median of a metric over the runs that have it, by nearest rank; `None` where none has.
     pub fn median(&self, metric: &str) -> Option<i64> {
-        let all = self.heads.iter().filter_map(|head| head.metrics.get(metric));
+        let all = self.heads.iter().filter_map(|head| head.evaluated_metric(metric));
         let mut values: Vec<i64> = all.copied().collect();
         values.sort_unstable();
         values.get(values.len().saturating_sub(1) / 2).copied()
@@ -155,7 +155,7 @@ impl Variant {
         let (mut names, mut spreads) = (BTreeSet::new(), BTreeMap::new());
         names.extend(self.heads.iter().flat_map(Head::counters).map(|(name, _)| name));
         for name in names {
-            let values = self.heads.iter().filter_map(|head| head.metrics.get(name));
+            let values = self.heads.iter().filter_map(|head| head.evaluated_metric(name));
             spreads.extend(Spread::of(values.map(|value| *value as f64)).map(|all| (name, all)));
         }
         spreads.extend(MEASURES.iter().filter_map(|one| Some((one.key, self.spread(one)?))));

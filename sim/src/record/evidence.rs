@@ -91,7 +91,8 @@ impl EvidenceWriter<'_> {
         self.put("expectation|", &index.to_string(), &evidence.unit, evidence.count);
     }
 
-    /// Marks a property that did not hold, whether or not it counts as violated.
+    /// Marks a property that did not hold, whether or not it counts as violated, or a key figure
+    /// that was not evaluated.
     pub(crate) fn undecided(&mut self, property: &str) {
         self.put("undecided|", property, "", 0);
     }
@@ -119,6 +120,13 @@ impl Head {
     pub fn counters(&self) -> impl Iterator<Item = (&str, i64)> {
         let all = self.metrics.iter().map(|(name, value)| (name.as_ref(), *value));
         all.filter(|(name, _)| !name.starts_with(PREFIX))
+    }
+
+    /// A metric, unless it is a key figure that the run could not evaluate.
+    #[doc(hidden)]
+    pub fn evaluated_metric(&self, name: &str) -> Option<&i64> {
+        let marker = [PREFIX, "undecided|", name, "|"].concat();
+        self.metrics.get(name).filter(|_| !self.metrics.contains_key(&*marker))
     }
 
     /// The protocol's [key figures](crate::protocol::Protocol::KEY_FIGURES), in its order. Maxima and

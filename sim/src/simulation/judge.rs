@@ -125,9 +125,13 @@ impl<'a> dyn Engine<'a> + '_ {
             }
             run.warn_count("faults never injected", self.faults_not_injected());
         }
-        let mut figures = run.key_figures.to_vec();
-        figures.retain(|(metric, _)| run.why_unchecked(metric).is_none());
+        let (figures, unchecked): (Vec<_>, Vec<_>) = run
+            .key_figures
+            .iter()
+            .copied()
+            .partition(|(metric, _)| run.why_unchecked(metric).is_none());
         let mut writer = EvidenceWriter(&mut run.metrics);
+        unchecked.iter().for_each(|(metric, _)| writer.undecided(metric));
         for (index, (metric, label)) in (0..).zip(figures) {
             writer.key_figure(index, metric, label);
         }
