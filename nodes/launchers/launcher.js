@@ -16,22 +16,27 @@
   let wallOffsetMs = 0;
   let unread = Buffer.alloc(0);
   const chunk = Buffer.alloc(1 << 16);
+  /** @type {Map<number, Timeout>} */
   const timers = new Map();
   let lastTimer = 0;
 
+  /** @param {number} fd @param {Buffer} data */
   function writeAll(fd, data) {
     for (let done = 0; done < data.length; ) done += writeSync(fd, data, done);
   }
 
+  /** @param {{idle?: number | null, unsupported?: string, reusable?: boolean}} fields */
   function report(fields) {
     writeAll(1, Buffer.from(`\n${JSON.stringify(fields)}\n`));
   }
 
+  /** @param {string} feature @returns {never} */
   function unsupported(feature) {
     report({ unsupported: feature });
     process.exit(1);
   }
 
+  /** @returns {{now: number, wall: number, seed?: number}} */
   function receive() {
     let end;
     while ((end = unread.indexOf(10)) < 0) {
@@ -64,6 +69,7 @@
       Object.defineProperty(process, name, { value: fd ? Object.assign(output(fd), { fd }) : stdin });
     }
     const isStdin = (file) => file === 0 || file === "/dev/stdin";
+    /** @param {import("fs").PathLike} path @param {any} [options] @returns {any} */
     fs.createReadStream = (path, options) => {
       if (!isStdin(options?.fd ?? path)) return createReadStream(path, options);
       const encoding = typeof options === "string" ? options : options?.encoding;
@@ -88,9 +94,14 @@
   }
 
   class Timeout {
+    /** @param {boolean} repeats @param {Function} [callback] @param {number} [ms] @param {...unknown} args */
     constructor(repeats, callback, ms, ...args) {
-      const delay = (ms >= 1 && ms < 2 ** 31 ? Math.trunc(ms) : 1) * 1e6;
-      Object.assign(this, { id: ++lastTimer, repeats, callback, delay, args }).refresh();
+      this.delay = (ms >= 1 && ms < 2 ** 31 ? Math.trunc(ms) : 1) * 1e6;
+      this.id = ++lastTimer;
+      this.repeats = repeats;
+      this.callback = callback;
+      this.args = args;
+      this.refresh();
     }
     refresh() {
       this.due = now + this.delay;
@@ -114,6 +125,7 @@
 
   function patchTimers() {
     const clear = (timer) => void timers.delete(Number(timer));
+    /** @type {(ms?: number, value?: unknown, options?: {signal?: AbortSignal}) => Promise<any>} */
     const sleep = (ms, value, { signal } = {}) =>
       new Promise((resolve, reject) => {
         signal?.throwIfAborted();
@@ -150,16 +162,19 @@
       construct: (real, args, target) => Reflect.construct(real, args.length ? args : [Date.now()], target),
       apply: () => new Date().toString(),
     });
-    performance.now = () => monotonic() / 1e6;
+    // In Node.js 18, the inherited property is read-only.
+    Object.defineProperty(performance, "now", { value: () => monotonic() / 1e6, writable: true });
     Object.defineProperty(performance, "timeOrigin", { value: wallOffsetMs });
     process.uptime = () => monotonic() / 1e9;
-    process.hrtime = ([seconds, nanos] = [0, 0]) => {
+    const hrtime = ([seconds, nanos] = [0, 0]) => {
       const elapsed = monotonic() - seconds * 1e9 - nanos;
       return [Math.floor(elapsed / 1e9), elapsed % 1e9];
     };
-    process.hrtime.bigint = () => BigInt(monotonic());
+    hrtime.bigint = () => BigInt(monotonic());
+    Object.assign(process, { hrtime });
   }
 
+  /** @param {number | undefined} seed */
   function patchRandom(seed) {
     const key = crypto.createHash("sha256").update(String(seed)).digest();
     const keystream = crypto.createCipheriv("aes-256-ctr", key, Buffer.alloc(16));
@@ -172,26 +187,29 @@
       const [max, min = 0] = args.reverse();
       return deliver(min + Math.floor(Math.random() * (max - min)), callback);
     };
+    /** @param {any} view */
     crypto.randomFillSync = (view, offset = 0, size = view.byteLength - offset) => {
       bytes(size).copy(Buffer.from(view.buffer ?? view, view.byteOffset), offset);
       return view;
     };
-    crypto.randomUUID = () =>
-      bytes(15).toString("hex").replace(/(.{8})(.{4})(.{3})(.{3})/, "$1-$2-4$3-8$4-");
-    Object.assign(crypto.webcrypto, { randomUUID: crypto.randomUUID, getRandomValues: crypto.randomFillSync });
+    const randomUUID = () => bytes(15).toString("hex").replace(/(.{8})(.{4})(.{3})(.{3})/, "$1-$2-4$3-8$4-");
+    Object.assign(crypto, { randomUUID });
+    Object.assign(crypto.webcrypto, { randomUUID, getRandomValues: crypto.randomFillSync });
     Object.defineProperty(process, "pid", { value: crypto.randomInt(2 ** 22, 2 ** 31) });
   }
 
   function detectUnsupported() {
-    require("worker_threads").Worker = function () {
+    function Worker() {
       unsupported("threads");
-    };
-    require("child_process").ChildProcess.prototype.spawn = () => unsupported("other processes");
+    }
+    Object.assign(require("worker_threads"), { Worker });
+    Object.assign(require("child_process").ChildProcess.prototype, { spawn: () => unsupported("other processes") });
   }
 
   const isWaiting = () => timers.size + stdin.listenerCount("data") + stdin.listenerCount("readable") > 0;
 
   // Runs once per turn of the event loop, when all promises have settled.
+  /** @param {number} turns */
   function turn(turns) {
     const active = process.getActiveResourcesInfo();
     // File operations, such as the loading of a module, take no virtual time.

@@ -40,6 +40,11 @@ MIN_WAIT_SECONDS = 0.001
 STDIN = (0, "/dev/stdin")
 
 
+def patch(owner: object, **attributes: object) -> None:
+    for name, value in attributes.items():
+        setattr(owner, name, value)
+
+
 class WouldBlock(BaseException):
     """Unwinds an executor job that must wait for input."""
 
@@ -48,7 +53,7 @@ class Simulator:
     """The connection to the simulator, with the virtual clock and the unread input."""
 
     def __init__(self) -> None:
-        self.input = open(os.dup(0), "rb")
+        self.input = os.fdopen(os.dup(0), "rb")
         self.output = os.dup(1)
         self.now = 0
         self.wall_offset = 0
@@ -60,7 +65,7 @@ class Simulator:
         self.job_has_read = False
 
     def report(self, **fields: object) -> None:
-        for stream in (sys.stderr, sys.stdout, sys.__stdout__):
+        for stream in filter(None, (sys.stderr, sys.stdout, sys.__stdout__)):
             try:
                 stream.flush()
             except (AttributeError, ValueError):
@@ -196,8 +201,10 @@ def patch_input() -> None:
         return stdin if sim.poll(0 if writers else timeout, bool(stdin)) else [], list(writers), []
 
     builtins.open = io.open = virtual_open
-    sys.stdin = sys.__stdin__ = virtual_open(0)
-    os.read, select.select, select.poll = read, virtual_select, Poll
+    sys.stdin = virtual_open(0)
+    patch(sys, __stdin__=sys.stdin)
+    patch(os, read=read)
+    patch(select, select=virtual_select, poll=Poll)
     for name in ("Default", "Select", "Poll", "Epoll", "Kqueue"):
         setattr(selectors, name + "Selector", Selector)
     if hasattr(os, "set_blocking"):
@@ -209,24 +216,25 @@ def patch_input() -> None:
 def patch_time() -> None:
     class Datetime(datetime.datetime):
         @classmethod
-        def now(cls, tz: datetime.tzinfo | None = None) -> datetime.datetime:
+        def now(cls, tz: datetime.tzinfo | None = None) -> Datetime:
             return cls.fromtimestamp(time.time(), tz)
 
         @classmethod
-        def utcnow(cls) -> datetime.datetime:
+        def utcnow(cls) -> Datetime:
             return cls.now(datetime.timezone.utc).replace(tzinfo=None)
 
     def sleep(seconds: float) -> None:
         sim.poll(seconds, False)
 
-    datetime.datetime, time.sleep = Datetime, sleep
+    patch(datetime, datetime=Datetime)
+    patch(time, sleep=sleep)
     for name in ("time", "monotonic", "perf_counter", "process_time"):
         clock = sim.wall if name == "time" else sim.monotonic
         setattr(time, name + "_ns", clock)
         # A bound method, like a built-in function, can be stored as a class attribute.
         setattr(time, name, types.MethodType(lambda read: read() / 1e9, clock))
     for name in ("gmtime", "localtime", "ctime"):
-        convert = lambda real, at=None: real(time.time() if at is None else at)  # noqa: E731
+        convert = lambda real, at=None: real(time.time() if at is None else at)
         setattr(time, name, types.MethodType(convert, getattr(time, name)))
     real_format = time.strftime
     time.strftime = lambda text, at=None: real_format(text, at or time.localtime())
@@ -238,13 +246,17 @@ def patch_random() -> None:
     def seed(self: random.Random, a: Any = None, version: int = 2) -> None:
         real_seed(self, sim.random.getrandbits(64) if a is None else a, version)
 
-    random.Random.seed = seed
+    def urandom(size: int) -> bytes:
+        return bytes(sim.random.choices(range(256), k=size))
+
+    patch(random.Random, seed=seed)
     random.seed = random._inst.seed
     random.seed()
-    os.urandom = random._urandom = lambda size: bytes(sim.random.choices(range(256), k=size))
+    patch(random, _urandom=urandom)
     pid, host = sim.random.randrange(2**22, 2**31), sim.random.getrandbits(48)
-    os.getpid = lambda: pid
-    uuid.getnode, uuid._generate_time_safe = lambda: host, None
+    patch(os, urandom=urandom, getpid=lambda: pid)
+    patch(uuid, getnode=lambda: host, _generate_time_safe=None)
+    patch(uuid, _load_system_functions=lambda: None)  # In Python 3.8, it restores the system generator.
 
 
 def patch_asyncio() -> None:
@@ -254,7 +266,7 @@ def patch_asyncio() -> None:
         """Makes the order of a set of futures independent of their addresses."""
         if not hasattr(future, "_serial"):
             future._serial = next(serials)
-        return future._serial
+        return int(future._serial)
 
     def run_in_executor(loop: Any, _executor: Any, job: Callable[..., Any], *args: Any) -> Any:
         future = loop.create_future()
@@ -267,7 +279,7 @@ def patch_asyncio() -> None:
                 future.set_result(job(*args))
             except WouldBlock:
                 sim.waiting_jobs.append(attempt)
-            except Exception as error:
+            except Exception as error:  # noqa: BLE001 (the future raises it again)
                 future.set_exception(error)
             finally:
                 sim.in_job = False
@@ -275,13 +287,13 @@ def patch_asyncio() -> None:
         loop.call_soon(attempt)
         return future
 
-    asyncio.tasks.Task = type("Task", (asyncio.Task,), {"__hash__": stable_hash})
+    patch(asyncio.tasks, Task=type("Task", (asyncio.Task,), {"__hash__": stable_hash}))
     future_type = type("Future", (asyncio.Future,), {"__hash__": stable_hash})
-    asyncio.BaseEventLoop.create_future = lambda loop: future_type(loop=loop)
-    asyncio.BaseEventLoop.run_in_executor = run_in_executor
+    patch(asyncio.BaseEventLoop, create_future=lambda loop: future_type(loop=loop))
+    patch(asyncio.BaseEventLoop, run_in_executor=run_in_executor)
     real = asyncio.as_completed
     asyncio.as_completed = lambda fs, **options: real([*map(asyncio.ensure_future, fs)], **options)
-    if os.name == "nt":
+    if sys.platform == "win32":
         asyncio.set_event_loop_policy(asyncio.WindowsSelectorEventLoopPolicy())
 
 
@@ -349,9 +361,10 @@ def main() -> None:
         detect_unsupported()
         module = sys.modules["__main__"] = types.ModuleType("__main__")
         module.__file__ = path
-        exec(code, module.__dict__)
-    except Exception as error:
-        traceback.print_exception(type(error), error, error.__traceback__.tb_next)
+        exec(code, module.__dict__)  # noqa: S102 (the program named by --bin)
+    except Exception as error:  # noqa: BLE001 (printed without the launcher's frame)
+        frames = error.__traceback__
+        traceback.print_exception(type(error), error, frames.tb_next if frames else None)
         sys.exit(1)
 
 

@@ -73,3 +73,15 @@ fn broadcast_fails_without_retries_and_passes_with_them() {
     place.run_line(&minimal).exits(0);
     place.run_line(sweep).exits(0);
 }
+
+#[test]
+#[ignore = "full tier"]
+fn the_launcher_replaces_the_read_only_clock_of_node_18() {
+    let place = Place::new();
+    place.write("ids.toml", IDS);
+    place.write("v18.cjs", "Object.freeze(Object.getPrototypeOf(performance));");
+    let mut command = place.command(&["run", "ids.toml", "--twice", "--bin"]);
+    command.arg(repository().join("tests/nodes/styles.mjs"));
+    command.env("NODE_STYLE", "readline").env("NODE_OPTIONS", "--require ./v18.cjs");
+    Said::of(&command.output().unwrap()).exits(0);
+}

@@ -3,6 +3,8 @@
 Every ID contains clock readings and random numbers, and every reply is delayed by 20 ms.
 """
 
+from __future__ import annotations
+
 import asyncio
 import datetime
 import fileinput
@@ -16,7 +18,8 @@ import sys
 import threading
 import time
 import uuid
-from typing import Any, Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable
+from typing import Any
 
 DELAY = 0.02
 
@@ -86,8 +89,8 @@ def threads() -> None:
 
 STYLES: dict[str, Callable[[], None]] = {
     "loop": lambda: serve(sys.stdin),
-    "bytes": lambda: serve(open(0, "rb")),
-    "fileinput": lambda: serve(fileinput.input()),
+    "bytes": lambda: serve(open(0, "rb")),  # noqa: SIM115 (stdin stays open)
+    "fileinput": lambda: serve(fileinput.input()),  # noqa: SIM115 (stdin stays open)
     "poll": lambda: poll(lambda: select.select([sys.stdin], [], [], 0)[0]),
     "selector": selector,
     "executor": lambda: asyncio.run(serve_async(lambda: asyncio.to_thread(input))),
