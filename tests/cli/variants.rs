@@ -324,3 +324,33 @@ fn a_key_figure_that_was_not_evaluated_has_no_value_in_the_table() {
     let is_blank: Vec<bool> = rows.take(4).map(|row| row.ends_with(" -")).collect();
     assert_eq!(is_blank, [true, false, true, false], "{out}");
 }
+
+#[test]
+fn a_matrix_shows_which_points_violate_a_property_and_what_they_contrast() {
+    let place = Place::new();
+    let out = place.run_line("run cassandra/cap --seeds 1..3").exits(0).out;
+    let marked = |protocol: &str| {
+        let row = out.lines().find(|line| line.contains(protocol) && line.contains("2 passed"));
+        row.unwrap().contains("(violates linearizable)")
+    };
+    assert_eq!([marked("raft"), marked("cassandra")], [false, true]);
+    let page = place.read("results/cassandra-cap/latest/report.html");
+    let summary =
+        "is violated with <strong>cassandra</strong>, and holds with <strong>raft</strong>";
+    assert!(page.contains(summary));
+    let chart = |title: &str| page.find(&format!("{title} by protocol")).unwrap();
+    assert!(chart("Longest unavailability") < chart("p99 latency"));
+}
+
+#[test]
+fn a_failover_does_not_delay_the_detection_of_a_delete() {
+    let place = Place::new();
+    place.write(
+        "late.toml",
+        "protocol = 'disaster-recovery'\nduration = '30s'\nworkload.rate = '20/s'\n\
+         disaster-recovery = { delete_at = '7s', detection_time = '10s', backup_retention = 10 }\n\
+         fault = [{ at = '12s', crash = 'n1' }]\n\
+         expect = [{ metric.delete_rto_ns = { min = 10_000_000_000, max = 13_000_000_000 } }]",
+    );
+    place.run_line("run late.toml --no-trace").exits(0);
+}

@@ -14,6 +14,7 @@ use std::sync::Arc;
 use rehearsal_sim::record::{CurvePoint, FaultBand, Head, Judgement, Record, Series};
 
 use crate::grid::{Grid, GridPoint, Load};
+use crate::page::outcomes::Outcomes;
 
 pub use differences::{Difference, Interval, Verdict};
 pub(crate) use measure::shown;
@@ -166,12 +167,14 @@ impl Variant {
                 .heads
                 .iter()
                 .any(|run| run.operations.failed > 0 || run.messages.dropped.total() > 0);
+        let mut outcomes = Outcomes::default();
+        self.heads.iter().for_each(|head| outcomes.add_run(head));
         GridPoint {
             label: self.label.clone(),
             name: &self.name,
             link: None,
             values: &self.values,
-            verdicts: self.verdicts(),
+            outcomes,
             violated: self
                 .heads
                 .iter()

@@ -21,7 +21,7 @@ pub fn comparison(comparison: &Comparison) -> String {
     let grid = comparison.grid();
     let [leading, detailed] = figures(comparison, &grid);
     let mut outcomes = Outcomes::default();
-    variants.iter().flat_map(|variant| &variant.heads).for_each(|head| outcomes.add_run(head));
+    grid.points.iter().for_each(|point| outcomes.add(&point.outcomes));
     let mut protocols: Vec<&str> = Vec::new();
     for variant in variants {
         if !protocols.contains(&variant.protocol.as_str()) {
@@ -39,6 +39,7 @@ pub fn comparison(comparison: &Comparison) -> String {
         main {
             (outcomes.header(title, &facts))
             (grid.failing_points())
+            (grid.violating_points())
             @for warning in &comparison.warnings { p class="note" { (warning) } }
             (section("along", &leading))
             (outcomes.failures(&cards, &html! {}))

@@ -13,6 +13,7 @@ use rehearsal_sim::record::Record;
 pub(crate) use self::overload::Load;
 use crate::chart::Quantity;
 use crate::comparison::{Axis, Spread, Theory};
+use crate::page::outcomes::Outcomes;
 
 pub(crate) const THROUGHPUT: &str = "ok_per_s";
 pub(crate) const LATENCIES: [&str; 3] = ["p99_ns", "mean_ns", "p50_ns"];
@@ -50,8 +51,7 @@ pub(crate) struct GridPoint<'a> {
     pub(crate) link: Option<&'a str>,
     /// An index into the values of each axis.
     pub(crate) values: &'a [usize],
-    /// Passed, failed and inconclusive runs.
-    pub(crate) verdicts: [u64; 3],
+    pub(crate) outcomes: Outcomes,
     /// The properties that any run violated.
     pub(crate) violated: BTreeSet<&'a str>,
     /// By measure key or metric name.
@@ -78,7 +78,25 @@ pub(crate) fn quantity(key: &str, key_figures: &[(String, String)]) -> Quantity 
     }
 }
 
+/// The measure or metric that an expectation bounds.
+fn bounded_by(expectation: &str) -> Option<&str> {
+    let key = expectation.split(' ').next()?;
+    let measure = || match key.split_once("_at_")?.0 {
+        "throughput" => Some(THROUGHPUT),
+        name => {
+            STANDARD.iter().map(|(key, _)| *key).find(|key| key.strip_suffix("_ns") == Some(name))
+        }
+    };
+    key.strip_prefix("metric.").or_else(measure)
+}
+
 impl GridPoint<'_> {
+    /// `violates linearizable`, if the scenario expects that of this point.
+    fn expected_violations(&self) -> Option<String> {
+        let properties: Vec<&str> = self.outcomes.expected_violations().collect();
+        (!properties.is_empty()).then(|| format!("violates {}", properties.join(", ")))
+    }
+
     /// Uses the throughput of the workload's active period, and drops latencies without samples.
     pub(crate) fn normalized(mut self) -> Self {
         if let Some(active) = self.spreads.get(Record::ACTIVE_THROUGHPUT) {
@@ -117,14 +135,33 @@ impl Grid<'_> {
         [THROUGHPUT, "failed", "unknown"].iter().any(|key| self.is_nonzero(key))
     }
 
-    /// End-to-end latency and the key figures that differ between points. Without client operations,
-    /// other metrics that differ follow them; if nothing differs, all key figures are used.
+    /// The measures and metrics for which the points have different expectations. They are the
+    /// subject of the scenario.
+    fn contrasted(&self) -> Vec<&str> {
+        let is_shared = |check: &str| {
+            self.points.iter().all(|point| point.outcomes.checks().any(|other| other == check))
+        };
+        let checks: BTreeSet<&str> =
+            self.points.iter().flat_map(|one| one.outcomes.checks()).collect();
+        checks.into_iter().filter(|check| !is_shared(check)).filter_map(bounded_by).collect()
+    }
+
+    /// End-to-end latency, and the key figures and contrasted metrics that differ between points.
+    /// Without client operations, other metrics that differ follow them; if nothing differs, all key
+    /// figures are used.
     fn metrics(&self) -> Vec<&str> {
         let figures = || self.key_figures.iter().map(|(metric, _)| metric.as_str());
         let mut keys: Vec<&str> = figures().collect();
+        let mut others = self.contrasted();
+        others.retain(|key| STANDARD.iter().all(|(standard, _)| standard != key));
         if !self.has_operations() {
             let all: BTreeSet<_> = self.points.iter().flat_map(|one| one.spreads.keys()).collect();
-            keys.extend(all.into_iter().filter(|key| figures().all(|figure| figure != **key)));
+            others.extend(all);
+        }
+        for key in others {
+            if !keys.contains(&key) {
+                keys.push(key);
+            }
         }
         keys.retain(|key| self.varies(key) || END_TO_END.contains(key));
         if !keys.iter().any(|key| self.varies(key)) && !self.has_operations() {

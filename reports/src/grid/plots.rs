@@ -26,7 +26,8 @@ enum Against {
 }
 
 impl Grid<'_> {
-    /// Latency, throughput and the protocol's own metrics. Those that are constant come last.
+    /// Latency, throughput and the protocol's own metrics. Those that the scenario contrasts come
+    /// first, and constant ones last.
     pub(crate) fn figures(&self) -> Vec<Figure> {
         if self.points.len() < 2 {
             return Vec::new();
@@ -35,9 +36,13 @@ impl Grid<'_> {
         let is_load = layout.as_ref().is_some_and(|layout| layout.is_load);
         let mut keys: Vec<&str> = self.theory.iter().map(|theory| theory.key).collect();
         let mut others = [&LATENCIES[..], &[THROUGHPUT], &self.metrics()].concat();
-        if self.points.iter().any(|point| point.load.has_failures) {
+        let contrasted = self.contrasted();
+        if self.points.iter().any(|point| point.load.has_failures)
+            && !others.contains(&"unavailable_ns")
+        {
             others.push("unavailable_ns");
         }
+        others.compact_sort_by_key(|key| !contrasted.contains(key));
         others.retain(|key| !keys.contains(key));
         keys.extend(others);
         keys.retain(|key| self.is_nonzero(key));
@@ -63,7 +68,8 @@ impl Grid<'_> {
     }
 
     fn caption(&self, spread: &str, shows_throughput: bool) -> String {
-        let seeds = self.points.iter().map(|point| point.verdicts.iter().sum()).max().unwrap_or(0);
+        let seeds =
+            self.points.iter().map(|point| point.outcomes.verdicts.iter().sum()).max().unwrap_or(0);
         let method = match seeds {
             1 => "One seed per point.".to_owned(),
             _ => {
@@ -78,9 +84,10 @@ impl Grid<'_> {
         for (index, (point, is_overloaded)) in self.points.iter().zip(self.overloaded()).enumerate()
         {
             let spread = point.spreads.get(key);
+            let remark = point.expected_violations().or(is_overloaded.then(|| "overloaded".into()));
             bars.push(Bar {
                 label: self.describe(point, None)
-                    + if is_overloaded { " (overloaded)" } else { "" },
+                    + &remark.map_or_else(String::new, |remark| format!(" ({remark})")),
                 value: spread.map_or(f64::NAN, |spread| spread.median),
                 range: spread.map(|spread| [spread.p5, spread.p95]),
                 color: Pen::nth(if self.points.len() <= MAX_SERIES { index } else { 0 }).color,

@@ -30,7 +30,7 @@ impl Grid<'_> {
             @for (point, is_overloaded) in self.points.iter().zip(self.overloaded()) {
                 tr {
                     (self.identity(point))
-                    (verdicts(point.verdicts, is_overloaded))
+                    (verdicts(point, is_overloaded))
                     @for key in &keys { td class="number" { (self.cell(point, key)) } }
                 }
             }
@@ -72,7 +72,8 @@ impl Grid<'_> {
     }
 }
 
-fn verdicts([passed, failed, inconclusive]: [u64; 3], is_overloaded: bool) -> Markup {
+fn verdicts(point: &GridPoint<'_>, is_overloaded: bool) -> Markup {
+    let [passed, failed, inconclusive] = point.outcomes.verdicts;
     let class = match (failed, inconclusive) {
         (0, 0) => "pass",
         (0, _) => "inconclusive",
@@ -83,6 +84,7 @@ fn verdicts([passed, failed, inconclusive]: [u64; 3], is_overloaded: bool) -> Ma
             @if passed > 0 { span { "✓ " (passed) " passed" } }
             @if failed > 0 { span { "✗ " (failed) " failed" } }
             @if inconclusive > 0 { span { "? " (inconclusive) " inconclusive" } }
+            @if let Some(violations) = point.expected_violations() { span { strong { (violations) } } }
             @if is_overloaded { strong { "overloaded" } }
         }
     }

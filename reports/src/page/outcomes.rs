@@ -68,6 +68,24 @@ impl Outcomes {
         }
     }
 
+    /// The properties that runs violated as the scenario expects.
+    pub(crate) fn expected_violations(&self) -> impl Iterator<Item = &str> {
+        self.warnings.keys().filter_map(|text| text.strip_suffix(" violated, as expected"))
+    }
+
+    /// Whether a property was exercised, and no run failed or violated it.
+    pub(crate) fn held(&self, property: &str) -> bool {
+        let names = [property.to_owned(), format!("{property} = true")];
+        self.verdicts[1..] == [0, 0]
+            && self.expected_violations().all(|violated| violated != property)
+            && names.iter().any(|name| self.evidence.get(name).is_some_and(|(runs, _)| *runs > 0))
+    }
+
+    /// The names of the properties, and the expectations as written.
+    pub(crate) fn checks(&self) -> impl Iterator<Item = &str> {
+        self.evidence.keys().map(String::as_str)
+    }
+
     /// `3 of 10 runs`.
     fn share(&self, runs: u64) -> String {
         format!("{} of {}", count(runs), plural(self.verdicts.iter().sum(), "run"))

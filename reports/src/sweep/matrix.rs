@@ -63,6 +63,7 @@ impl MatrixSweep {
         let cards: Vec<Markup> = first_failures.take(MAX_FAILURES).collect();
         self.total.frame(&html! {
             (grid.failing_points())
+            (grid.violating_points())
             (section("along", &grid.figures()))
             (outcomes.failures(&cards, &html! {}))
             (grid.table())
@@ -87,7 +88,7 @@ impl MatrixSweep {
                 name: &sweep.title,
                 link: Some(link),
                 values,
-                verdicts: sweep.outcomes.verdicts,
+                outcomes: sweep.outcomes.clone(),
                 violated: sweep.violated.iter().map(String::as_str).collect(),
                 spreads: samples.map(|sample| (sample.key.as_str(), sample.spread())).collect(),
                 load: Load { offered, succeeded, has_failures },

@@ -1,6 +1,6 @@
 //! `rehearsal run` of a scenario with a matrix: every point, with several seeds, on one page.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use rehearsal_reports::comparison::{Axis, Comparison, Measure, Theory, Unit, Var
 use rehearsal_scenarios::validation::Formula;
 use rehearsal_scenarios::{Loaded, Point, Variants};
 use rehearsal_sim::metrics::is_span;
-use rehearsal_sim::record::Record;
+use rehearsal_sim::record::{Head, Record};
 use serde::Serialize;
 use serde_json::Value;
 
@@ -293,11 +293,17 @@ fn setting(axis: &Axis, at: usize) -> String {
     if is_mistakable { say::clean(&axis.values[at]) } else { mine }
 }
 
-/// `8 passed, 2 failed`.
+/// `8 passed, 2 failed`, or `10 passed (violates linearizable)` if the scenario expects that.
 pub(crate) fn verdicts(variant: &Variant) -> String {
     let words = variant.verdicts().into_iter().zip(["passed", "failed", "inconclusive"]);
     let some = words.filter(|(count, _)| *count > 0);
-    some.map(|(count, word)| format!("{count} {word}")).collect::<Vec<_>>().join(", ")
+    let counts = some.map(|(count, word)| format!("{count} {word}")).collect::<Vec<_>>().join(", ");
+    let expected: BTreeSet<&str> =
+        variant.heads.iter().flat_map(Head::expected_violations).collect();
+    match Vec::from_iter(expected).join(", ").as_str() {
+        "" => counts,
+        properties => format!("{counts} (violates {})", say::clean(properties)),
+    }
 }
 
 #[cfg(test)]
