@@ -14,12 +14,16 @@ use serde_json::{Value, json};
 
 use crate::determinism::is_repeatable;
 use crate::error::Failure;
+use crate::evidence::is_unexercised;
 use crate::runner::Options;
 use crate::shrinker::Shrinker;
 use crate::{exec, text, violations};
 
 /// The cost of shrinking one failure.
 const SHRINK: Budget = Budget { runs: 100, events: 200_000 };
+
+/// The metric that counts the histories on which a protocol's own checker gave up.
+const UNDECIDED: &str = "undecided_histories";
 
 pub struct Grade {
     pub verdict: Judgement,
@@ -67,13 +71,24 @@ pub fn grade(
                 ),
             }
         }
-        Kind::Tune(_) => return all_seeds(&loaded, seeds, false, catalog),
+        Kind::Tune(_) => {
+            let grade = all_seeds(&loaded, seeds, false, catalog)?;
+            if grade.verdict == Judgement::Pass && sets_nothing(answer) {
+                let why = "the task's own scenario already passes, without an answer";
+                return Ok(Grade::new(Judgement::Inconclusive, why));
+            }
+            return Ok(grade);
+        }
         Kind::Program => return all_seeds(&loaded, seeds, true, catalog),
     };
     if grade.verdict == Judgement::Fail {
         grade.counterexample = Some(graded_run(&loaded, seed)?);
     }
     Ok(grade)
+}
+
+fn sets_nothing(answer: &Value) -> bool {
+    answer.as_object().is_some_and(|table| table.values().all(sets_nothing))
 }
 
 fn run(loaded: &Loaded, seed: u64) -> Result<Record, Failure> {
@@ -108,6 +123,15 @@ fn all_seeds(
         match head.verdict {
             Judgement::Pass => {}
             Judgement::Fail => return failure(loaded, &head, catalog),
+            // The answer left nothing to check. Generated faults can do that by chance.
+            Judgement::Inconclusive
+                if is_unexercised(&head)
+                    && loaded.swarm.is_none()
+                    && head.metrics.get(UNDECIDED).is_none_or(|count| *count == 0) =>
+            {
+                let counterexample = Some(graded_run(loaded, seed)?);
+                return Ok(Grade { counterexample, ..Grade::new(Judgement::Fail, reasons(&head)) });
+            }
             Judgement::Inconclusive => grade = Grade::new(head.verdict, reasons(&head)),
         }
     }
@@ -161,10 +185,9 @@ fn prediction(record: &Record, name: &str, tolerance: f64, answer: &Value) -> Gr
         }
     };
     let verdict = if is_correct { Judgement::Pass } else { Judgement::Fail };
-    Grade::new(
-        verdict,
-        format!("predicted {}; the run gives {outcome}", text::shorten(&answer.to_string(), 80)),
-    )
+    let unit = if is_duration(name) && answer.is_number() { "ns" } else { "" };
+    let guess = text::shorten(&answer.to_string(), 80);
+    Grade::new(verdict, format!("predicted {guess}{unit}; the run gives {outcome}"))
 }
 
 /// The running leader with the highest term at the end of the run.

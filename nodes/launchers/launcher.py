@@ -354,7 +354,7 @@ def main() -> None:
         if hasattr(os, "fork"):
             fork_nodes()
         os.dup2(os.pipe()[0], 0)  # Only the replaced functions can read messages.
-        os.write(2, b"\0")  # Discards the log of the previous node.
+        os.write(2, b"\0next node\0")  # Discards the log of the previous node.
         sim.report(reusable=hasattr(os, "fork"))
         sim.receive()
         patch_random()

@@ -19,6 +19,9 @@ use crate::workload::{Consumer, Reply, Request};
 /// The period at the end of a run in which the first client reads from every server.
 pub(crate) const FINAL_READS: Span = Span::secs(3);
 const FINAL_READ_RETRY: Span = Span::millis(100);
+/// The error codes `not-supported`, `malformed-request` and `crash`. Maelstrom's libraries return the
+/// last for any exception.
+const DEFECTS: [u64; 3] = [10, 12, 13];
 
 struct Pending {
     /// `None` for a final read.
@@ -120,6 +123,12 @@ impl Client {
         };
         if let Some(pending) = self.pending.get(&id) {
             let outcome = pending.request.decode(&body, self.session.workload)?;
+            if let Some(code) = body["code"].as_u64().filter(|code| DEFECTS.contains(code)) {
+                let text = excerpt(body["text"].as_str().unwrap_or("no text"));
+                self.session
+                    .first_error
+                    .get_or_init(|| format!("a node returned error {code} ({text})"));
+            }
             fx.disarm(Timer::Timeout(id));
             self.complete(id, outcome, fx);
         }

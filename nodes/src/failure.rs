@@ -13,6 +13,10 @@ pub(crate) enum Failure {
     NeedsRealTime(String),
 }
 
+/// Part of the violation of a program that needs the real clock but may not use it.
+#[doc(hidden)]
+pub const NOT_REPEATABLE: &str = "is not repeatable";
+
 pub(crate) const ALIVE: &str = "node_alive";
 pub(crate) const RESPONSIVE: &str = "node_responsive";
 pub(crate) const PROTOCOL: &str = "node_protocol";
@@ -31,7 +35,7 @@ impl Failure {
             Failure::Exited(text) | Failure::Invalid(text) => format!("{node} {text}"),
             Failure::Hung(text) | Failure::Silent(text) => format!("{node} hung: it {text}"),
             Failure::Flooded(text) => format!("{node} flooded the simulator: it {text}"),
-            Failure::NeedsRealTime(text) => format!("{node} is not repeatable: it {text}"),
+            Failure::NeedsRealTime(text) => format!("{node} {NOT_REPEATABLE}: it {text}"),
         }
     }
 }

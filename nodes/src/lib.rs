@@ -18,6 +18,7 @@ mod session;
 mod workload;
 
 pub use entry::ENTRY;
+pub use failure::NOT_REPEATABLE;
 pub use program::Program;
 
 /// Locks a mutex, ignoring poisoning.

@@ -55,7 +55,7 @@ impl Program {
         let interpreter = Interpreter::find(path, &content)?;
         #[cfg(unix)]
         if interpreter.is_none() && std::os::unix::fs::MetadataExt::mode(&metadata) & 0o111 == 0 {
-            return Err("it is not executable".into());
+            return Err("it is not executable; try `chmod +x`".into());
         }
         let mut fingerprint = Digest::default();
         fingerprint.bytes(&content);

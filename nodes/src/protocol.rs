@@ -194,6 +194,7 @@ impl Protocol for Node {
             let lag = u64::try_from(session.lag.get().as_nanos()).unwrap_or(u64::MAX);
             run.set_metric("real_time_lag_ns", lag);
         }
+        session.first_error.get().inspect(|error| run.warn(error));
         if session.workload == Workload::LinKv {
             run.unchecked(&[VALID_HISTORY], "lin-kv is checked with `linearizable = true`");
         } else {

@@ -42,6 +42,8 @@ pub(crate) struct Session {
     /// The failure that ended the run, with the node's stderr.
     pub(crate) failure: OnceCell<(Failure, Vec<String>)>,
     pub(crate) counterexample: OnceCell<Explanation>,
+    /// The first error reply that indicates a defect in the program.
+    pub(crate) first_error: OnceCell<String>,
     /// How far the simulation has fallen behind the real clock.
     pub(crate) lag: Cell<Duration>,
     /// The latest simulated time, and the real time that corresponds to it.
@@ -64,6 +66,7 @@ impl Session {
             events: Cell::default(),
             failure: OnceCell::new(),
             counterexample: OnceCell::new(),
+            first_error: OnceCell::new(),
             lag: Cell::default(),
             paced: Cell::default(),
         })

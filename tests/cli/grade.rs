@@ -66,7 +66,8 @@ fn an_answer_cannot_weaken_the_scenario() {
         ("timeouts.raft.election_timeout = \"2s\\nexpect = []\"", "must be from"),
         ("stale-read = [{ at = '1s', wipe = 'servers' }]", "`wipe` is not permitted"),
         ("stale-read = [{ every = '1s', crash = 'any' }]", "`every` is not permitted"),
-        ("stale-read = [{}, {}, {}]", "give 1 to 2"),
+        ("stale-read = [{}, {}, {}]", "at most 2"),
+        ("stale_read = []", "is `stale_read` misspelled?"),
         ("expect = []\ntimeouts = {}", "expected metric.elections"),
     ] {
         place.write("s1.toml", answer);
@@ -128,6 +129,40 @@ fn a_class_is_reported_in_every_format_and_nothing_is_overwritten() {
     let results: Value = place.read("results.json").parse().unwrap();
     assert_eq!((&results["score"], &results["tests"][1]["max_score"]), (&5.into(), &2.into()));
     place.run_line("grade quorums class --csv class/s1/answers.toml").exits(2);
+}
+
+#[test]
+fn a_class_is_not_mistaken_for_one_submission() {
+    let place = Place::new();
+    fs::create_dir(place.path("class")).unwrap();
+    for file in ["answers.toml", "s1.toml"] {
+        place.write(&format!("class/{file}"), solution("quorums"));
+    }
+    assert!(
+        place.run_line("grade quorums class").exits(2).err.contains("also contains submissions")
+    );
+    fs::remove_file(place.path("class/s1.toml")).unwrap();
+    place.write("class/node.py", "");
+    place.write("class/s2.py", "");
+    let warning = place.run_line("grade quorums class").exits(0).err;
+    assert!(warning.contains("not graded separately") && warning.contains("s2.py"), "{warning}");
+}
+
+#[test]
+fn tuning_needs_an_answer_and_evidence() {
+    let place = Place::new();
+    place.write(
+        "own.toml",
+        "title = 't'\n[[task]]\nid = 'a'\nquestion = 'q'\ntune.'network.loss' = { min = 0, max = 1 }\n\
+         [task.scenario]\nprotocol = 'ping'\nduration = '1s'\nworkload.rate = '20/s'\n\
+         expect = [{ p50_at_most = '1s' }]",
+    );
+    for (answer, code) in
+        [("a.network.loss = 0", 0), ("a.network = {}", 3), ("a.network.loss = 1", 1)]
+    {
+        place.write("s1.toml", answer);
+        place.run_line("grade own.toml s1.toml").exits(code);
+    }
 }
 
 #[test]

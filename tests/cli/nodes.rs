@@ -79,7 +79,7 @@ fn a_run_without_evidence_is_inconclusive() {
     assert!(said.out.contains("all requests of one type failed"), "{}", said.out);
     let said =
         run(&place, "", r#"run maelstrom/g-set --set 'fault=[{at="7s",crash="n2"}]'"#).exits(3);
-    assert!(said.out.contains("did not answer the final read"), "{}", said.out);
+    assert!(said.out.contains("returned no value for the final read"), "{}", said.out);
 }
 
 #[test]
@@ -217,4 +217,10 @@ fn a_binding_applies_only_to_its_thread_and_scope() {
         assert!(std::thread::scope(|scope| scope.spawn(is_unbound).join().unwrap()));
     });
     assert!(is_unbound());
+}
+
+#[test]
+fn an_error_reply_is_shown() {
+    let said = run(&Place::new(), "read-only", "run maelstrom/lin-kv --no-trace");
+    assert!(said.out.contains("a node returned error 10 (no text)"), "{}", said.out);
 }

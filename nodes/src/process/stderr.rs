@@ -26,8 +26,8 @@ struct Log {
 
 impl Log {
     fn push(&mut self, mut line: &str) {
-        // A launcher writes NUL when it starts another node.
-        if let Some((_, rest)) = line.rsplit_once('\0') {
+        // A launcher writes this when it starts another node.
+        if let Some((_, rest)) = line.rsplit_once("\0next node\0") {
             self.tail.clear();
             line = rest;
         }

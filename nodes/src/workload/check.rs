@@ -74,7 +74,7 @@ impl Monitor<Event> for Checker {
         } else if session.workload.has_final_reads()
             && self.final_reads.len() < session.servers as usize
         {
-            "a server did not answer the final read"
+            "a server returned no value for the final read"
         } else {
             match self.verdict(&session) {
                 (Verdict::Pass, _) if self.lacks_a_request_type() => {
@@ -84,6 +84,7 @@ impl Monitor<Event> for Checker {
                 }
                 (Verdict::Pass, _) => return Ok(()),
                 (Verdict::Inconclusive(_), _) => {
+                    run.set_metric("undecided_histories", 1);
                     "the checker could not decide; try fewer operations"
                 }
                 (Verdict::Fail(found), server) => {

@@ -92,7 +92,7 @@ impl Task {
                 let faults = faults.ok_or("the answer must be a list of fault tables")?;
                 if !(1..=*max_faults).contains(&faults.len()) {
                     return Err(format!(
-                        "the answer has {} faults; give 1 to {max_faults}",
+                        "the answer has {} faults; give at least 1 and at most {max_faults}",
                         faults.len()
                     ));
                 }
@@ -156,7 +156,7 @@ impl Task {
             {
                 return Err(format!(
                     "`{key}` cannot be tuned: {}",
-                    why.lines().next().unwrap_or_default()
+                    why.lines().next().unwrap_or_default().trim_start_matches("error: ")
                 ));
             }
         }

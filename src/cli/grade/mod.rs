@@ -7,8 +7,9 @@ use std::path::{Path, PathBuf};
 
 use rehearsal_experiments::grade::{Grade, grade};
 use rehearsal_experiments::{exec, runner};
-use rehearsal_nodes::Program;
+use rehearsal_nodes::{NOT_REPEATABLE, Program};
 use rehearsal_scenarios::exercise::{Exercise, Kind, Task};
+use rehearsal_scenarios::nearest;
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::record::Judgement;
 use serde_json::Value;
@@ -70,7 +71,7 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     let files =
         [&args.csv, &args.junit, &args.gradescope].into_iter().flatten().map(PathBuf::as_path);
     let own: Vec<&Path> = files.chain([&*out]).collect();
-    let class = submissions::find(&args.submissions, args.student.as_deref(), &own)?;
+    let class = submissions::find(&args.submissions, args.student.as_deref(), &exercise, &own)?;
     if args.gradescope.is_some() && class.len() > 1 {
         return Err(Failure::new(
             format!("--gradescope takes one submission, but there are {}", class.len()),
@@ -148,16 +149,22 @@ fn grade_task(
             Err(why) => Ok(Grade::new(Judgement::Inconclusive, why)),
         }),
         _ => submission.answers().and_then(|answers| {
-            answers
-                .get(&task.id)
-                .map(graded)
-                .ok_or(format!("no answer: the key `{}` is missing", task.id))
+            answers.get(&task.id).map(graded).ok_or_else(|| {
+                let similar = nearest(&task.id, answers.keys().map(String::as_str));
+                let hint =
+                    similar.map_or_else(String::new, |key| format!("; is `{key}` misspelled?"));
+                format!("no answer: the key `{}` is missing{hint}", task.id)
+            })
         }),
     };
     match result {
         Err(why) => Ok(Grade::new(Judgement::Fail, why)),
         Ok(Err(Failure::OwnPanic(why))) => {
             Ok(Grade::new(Judgement::Inconclusive, format!("a bug in rehearsal: {why}")))
+        }
+        // `run` would fall back to the real clock, and so not reproduce the failure.
+        Ok(Ok(grade)) if grade.feedback.contains(NOT_REPEATABLE) => {
+            Ok(Grade { counterexample: None, ..grade })
         }
         Ok(result) => result,
     }

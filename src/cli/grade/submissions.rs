@@ -3,7 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use rehearsal_scenarios::{exercise, text};
+use rehearsal_scenarios::exercise::{self, Exercise};
+use rehearsal_scenarios::text;
 use serde_json::{Map, Value};
 
 use crate::cli::overwrite::is_same_file;
@@ -39,6 +40,7 @@ pub(crate) fn student_of(path: &Path) -> String {
 pub(super) fn find(
     path: &Path,
     student: Option<&str>,
+    exercise: &Exercise,
     outputs: &[&Path],
 ) -> Result<Vec<Submission>, Failure> {
     let unreadable =
@@ -49,12 +51,14 @@ pub(super) fn find(
         let has_parts =
             |folder: &Path| entries(folder).is_ok_and(|all| all.iter().any(|one| is_part(one)));
         if has_parts(path) && inside.iter().any(|entry| has_parts(entry)) {
-            return Err(Failure::new(
-                format!("{} is a submission, but also contains submissions", shown(path)),
-                "pass --student ID to grade it as one, or move its answers.toml and node files into a student's folder",
-            ));
+            return Err(nested(path));
         }
-        if !has_parts(path) {
+        if has_parts(path) {
+            check_ungraded(
+                &Submission { student: student_of(path), path: path.to_owned() },
+                exercise,
+            )?;
+        } else {
             inside.retain(|entry| {
                 !outputs
                     .iter()
@@ -93,6 +97,44 @@ pub(super) fn find(
         ));
     }
     Ok(found)
+}
+
+/// Guards against a class of single files in which one has a name that makes the folder a submission.
+fn check_ungraded(submission: &Submission, exercise: &Exercise) -> Result<(), Failure> {
+    let program = submission.program().ok();
+    let mut modules = Vec::new();
+    for path in
+        entries(&submission.path).unwrap_or_default().into_iter().filter(|one| !is_part(one))
+    {
+        let other = Submission { student: student_of(&path), path };
+        let has_task = |answers: Map<String, Value>| {
+            exercise.tasks.iter().any(|task| answers.contains_key(&task.id))
+        };
+        if other.path.extension().is_some_and(|one| one == "toml")
+            && other.answers().is_ok_and(has_task)
+        {
+            return Err(nested(&submission.path));
+        }
+        let extension = program.as_ref().and_then(|program| program.extension());
+        if extension.is_some() && other.path.extension() == extension {
+            modules.push(shown(&other.path));
+        }
+    }
+    if !modules.is_empty() {
+        say::warn(&format!(
+            "{} is one submission, because it has a program named `node`; not graded separately: {}",
+            shown(&submission.path),
+            modules.join(", ")
+        ));
+    }
+    Ok(())
+}
+
+fn nested(path: &Path) -> Failure {
+    Failure::new(
+        format!("{} is a submission, but also contains submissions", shown(path)),
+        "pass --student ID to grade it as one, or move its answers.toml and node files into a student's folder",
+    )
 }
 
 /// The sorted entries of a folder, without hidden files and caches such as `__pycache__`.
@@ -143,7 +185,13 @@ impl Submission {
             [first, others @ ..] if others.is_empty() || first.extension().is_none() => {
                 Ok(first.clone())
             }
-            _ => Err("the submission has several programs named `node`".to_owned()),
+            _ => {
+                let names = files.iter().filter_map(|file| file.file_name()?.to_str());
+                let names = Vec::from_iter(names).join(", ");
+                Err(format!(
+                    "the submission has several programs named `node`; keep one of {names}"
+                ))
+            }
         }
     }
 }
