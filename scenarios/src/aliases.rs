@@ -3,7 +3,9 @@
 use rehearsal_sim::catalog::Entry;
 
 use crate::library::{self, Bundled};
+use crate::overrides;
 use crate::report::Finding;
+use crate::source::Sources;
 use crate::tree::Tree;
 
 /// The bundled scenario that `ALIAS/NAME` refers to.
@@ -12,8 +14,12 @@ pub(crate) fn scenario(source: &str, catalog: &[Entry]) -> Option<&'static Bundl
     library::find(&format!("{}/{name}", Entry::find(catalog, topic)?.name))
 }
 
-/// Renames the value of `protocol` and the protocol's table.
-pub(crate) fn resolve(tree: &mut Tree, catalog: &[Entry]) -> Result<(), Finding> {
+/// Renames the value of `protocol` and the protocol's table. `--set` may use either name.
+pub(crate) fn resolve(
+    tree: &mut Tree,
+    sources: &Sources,
+    catalog: &[Entry],
+) -> Result<(), Finding> {
     let Some(table) = tree.table_mut() else { return Ok(()) };
     let Some(protocol) = table.get_mut("protocol") else { return Ok(()) };
     let Some(entry) = protocol.as_str().and_then(|name| Entry::find(catalog, name)) else {
@@ -22,10 +28,16 @@ pub(crate) fn resolve(tree: &mut Tree, catalog: &[Entry]) -> Result<(), Finding>
     protocol.data = Tree::string(entry.name, protocol.site.clone()).data;
     let is_free = |alias: &&&str| catalog.iter().all(|other| other.name != **alias);
     for alias in entry.aliases().iter().filter(is_free) {
-        let Some(settings) = table.remove(*alias) else { continue };
-        if table.contains_key(entry.name) {
-            let message = format!("`{alias}` and `{}` name the same table", entry.name);
-            return Err(Finding::error(settings.key, message).help("use one of the two names"));
+        let Some(mut settings) = table.remove(*alias) else { continue };
+        if let Some(mut other) = table.remove(entry.name) {
+            let is_override = |tree: &Tree| sources.0[tree.key.source].name == overrides::SOURCE;
+            if is_override(&settings) {
+                std::mem::swap(&mut settings, &mut other);
+            } else if !is_override(&other) {
+                let message = format!("`{alias}` and `{}` name the same table", entry.name);
+                return Err(Finding::error(settings.key, message).help("use one of the two names"));
+            }
+            settings.overlay(other);
         }
         table.insert(entry.name.to_owned(), settings);
     }

@@ -340,7 +340,7 @@ impl Draft {
             matrix.set(&mut tree, number, &mut findings);
             matrix.point(number)
         });
-        findings.extend(aliases::resolve(&mut tree, catalog).err());
+        findings.extend(aliases::resolve(&mut tree, &self.sources, catalog).err());
         let mut fingerprint = self.fingerprint;
         let (texts, sources) = (&self.texts, &mut self.sources);
         Expander { texts, sources, fingerprint: &mut fingerprint, findings: &mut findings }.expand(

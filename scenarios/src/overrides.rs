@@ -9,6 +9,9 @@ use crate::report::Finding;
 use crate::source::{Site, Sources};
 use crate::tree::{Data, Path, Step, Tree, has_unit};
 
+/// The name of an override's text in messages.
+pub(crate) const SOURCE: &str = "--set";
+
 /// Sets one key; the text is a source of its own, so that messages can underline parts of it.
 /// A matrix axis cannot be overridden.
 pub(crate) fn set(
@@ -18,7 +21,7 @@ pub(crate) fn set(
     matrix: Option<&Matrix>,
     findings: &mut Vec<Finding>,
 ) {
-    let source = sources.add("--set", text);
+    let source = sources.add(SOURCE, text);
     let Some((key, value)) = text.split_once('=') else {
         findings.push(diagnose::set_without_value(Site::new(source, 0..text.len())));
         return;

@@ -15,6 +15,13 @@ fn an_alias_gives_the_same_run_as_the_name() {
         let renamed = place.read(&file).replace(name, alias);
         place.write("renamed.toml", &renamed);
         assert_eq!(digest("renamed.toml"), digest(&file));
+        let set = |file: &str, table: &str| {
+            let setting = format!("{table}.timeout=3ms");
+            place.run(&["run", file, "--set", &setting, "--json"]).json()["digest"].clone()
+        };
+        assert_ne!(set(&file, name), digest(&file));
+        assert_eq!(set(&file, alias), set(&file, name));
+        assert_eq!(set("renamed.toml", name), set(&file, name));
         place.write("both.toml", format!("{renamed}\n[{name}]\n"));
         assert!(place.run_line("run both.toml").exits(2).err.contains("name the same table"));
     }
