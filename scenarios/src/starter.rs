@@ -36,6 +36,11 @@ pub fn starter(entry: &Entry) -> String {
         true => "refuse = true             # hosts refuse messages to crashed processes\n",
         false => "loss = 0.001              # probability that a message is lost\n",
     });
+    if entry.prefers_fifo() {
+        text.push_str(
+            "order = \"fifo\"            # the protocol is slow if links reorder messages\n",
+        );
+    }
     // Starter settings with their own workload also state what to expect of it.
     let is_called = !entry.operations.is_empty()
         && (entry.roles)().iter().any(|r| r.takes_calls)
@@ -141,11 +146,16 @@ fn expectations(text: &mut String, entry: &Entry, is_called: bool) {
             invariant.sentence.replace('\n', " ")
         ));
     }
-    if is_called {
+    // A protocol for which linearizability means little states its own guarantee.
+    if is_called && !text.contains("\n[[expect]]") {
         text.push_str(
             "\n[[expect]]                # each operation appears to take effect atomically\n\
-             linearizable = true\n\
-             \n[[expect]]                # the longest interval without a successful operation\n\
+             linearizable = true\n",
+        );
+    }
+    if is_called {
+        text.push_str(
+            "\n[[expect]]                # the longest interval without a successful operation\n\
              unavailable_at_most = \"5s\"\n",
         );
     }

@@ -310,6 +310,8 @@ pub trait Protocol: Sized + Debug + 'static {
     const SUMMARY: &'static str;
     /// Other names that scenarios and the command line accept for [`Protocol::NAME`].
     const ALIASES: &'static [&'static str] = &[];
+    /// Whether reordered messages make the protocol slow, so that `rehearsal new` writes FIFO links.
+    const PREFERS_FIFO: bool = false;
     /// The invariants checked during a run.
     const INVARIANTS: &'static [Invariant<Self::Event>];
     /// Registers further invariants, written as closures over events or node states.

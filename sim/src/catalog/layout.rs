@@ -15,6 +15,7 @@ const QUERY: &str = "rehearsal:layout";
 #[derive(Clone, Copy)]
 struct Layout {
     aliases: &'static [&'static str],
+    prefers_fifo: bool,
     has_groups: bool,
     groups: fn(&ErasedConfig) -> Option<NodeGroups>,
     review: fn(&ErasedConfig, Span) -> Vec<(String, Remark)>,
@@ -28,6 +29,7 @@ pub(super) fn configure<P: Protocol>(table: &Value) -> Result<ErasedConfig, Conf
     }
     Ok(ErasedConfig(Arc::new(Layout {
         aliases: P::ALIASES,
+        prefers_fifo: P::PREFERS_FIFO,
         has_groups: P::Config::NODE_GROUPS.is_some(),
         groups: |config| Some(P::Config::NODE_GROUPS?(open(config))),
         review: |config, round_trip| open::<P::Config>(config).review_nested(round_trip),
@@ -44,6 +46,11 @@ impl Entry {
     /// See [`Protocol::ALIASES`].
     pub fn aliases(&self) -> &'static [&'static str] {
         self.layout().map_or(&[], |layout| layout.aliases)
+    }
+
+    /// See [`Protocol::PREFERS_FIFO`].
+    pub fn prefers_fifo(&self) -> bool {
+        self.layout().is_some_and(|layout| layout.prefers_fifo)
     }
 
     /// The entry with this name, or else with this alias.

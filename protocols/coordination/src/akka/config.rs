@@ -186,7 +186,9 @@ impl protocol::Config for Config {
          heartbeat-interval = \"200ms\"\n\
          acceptable-heartbeat-pause = \"500ms\"\n\
          supervision = \"restart\"\n\
-         failure-rate = 0.001\n",
+         failure-rate = 0.001\n\
+         \n[[expect]]                # at most one member runs the singleton\n\
+         one_singleton = true\n",
     );
 
     fn review(&self, _: Span) -> Vec<Remark> {
@@ -206,10 +208,14 @@ impl protocol::Config for Config {
             ("processing-time", self.processing_time.hi),
         ];
         let mut remarks = duration_limits::review(&periods, &delays);
+        let (backoff, backoff_range) = match self.min_backoff == Config::default().min_backoff {
+            true => ("max-backoff", "of at least `min-backoff`"),
+            false => ("min-backoff", "of at most `max-backoff`"),
+        };
         for (key, is_valid, range) in [
             ("threshold", (1.0..=100.0).contains(&self.threshold), "from 1 to 100"),
             ("random-factor", (0.0..=1.0).contains(&self.random_factor), "from 0 to 1"),
-            ("min-backoff", self.min_backoff <= self.max_backoff, "of at most `max-backoff`"),
+            (backoff, self.min_backoff <= self.max_backoff, backoff_range),
         ] {
             if !is_valid {
                 let (message, help) =

@@ -98,7 +98,9 @@ impl protocol::Config for Config {
     const STARTER: Option<&'static str> = Some(
         "\n[transactions]\n\
          mode = \"2pc\"              # or \"2pc-raft\" (3 coordinators), \"3pc\", \"3pc-quorum\", \"saga\"\n\
-         reject = 0.01             # probability that a participant rejects a write\n",
+         reject = 0.01             # probability that a participant rejects a write\n\
+         \n[[expect]]                # all participants reach the same decision\n\
+         atomicity = true\n",
     );
 
     fn review(&self, round_trip: Span) -> Vec<Remark> {

@@ -174,6 +174,7 @@ pub(crate) type CounterModel = rehearsal_sim::check::model::Counter;
 impl Protocol for Counter {
     const NAME: &'static str = "counter";
     const ALIASES: &'static [&'static str] = &["chain-replication"];
+    const PREFERS_FIFO: bool = true;
     const SUMMARY: &'static str = "counters with chain replication";
     const INVARIANTS: &'static [Invariant<Event>] =
         &[invariants::counted_once::INVARIANT, invariants::same_entries::INVARIANT];

@@ -85,6 +85,7 @@ refresh_interval = "1s"
 
 [[expect]]                # every successor pointer is correct at the end
 metric.wrong_successors = { max = 0 }
+where = { "dht.algorithm" = "chord" }
 
 [[expect]]                # lookups are correct again soon after the restart
 metric.last_wrong_lookup_ms = { max = 15_000 }
@@ -132,7 +133,7 @@ metric.last_wrong_lookup_ms = { max = 15_000 }
         if self.replicas > self.successors {
             remarks.push(Remark {
                 is_error: true,
-                key: "successors",
+                key: if self.successors == default.successors { "replicas" } else { "successors" },
                 message: format!("{} replicas need at least as many successors", self.replicas),
                 help: "increase `successors` or reduce `replicas`".to_owned(),
             });
