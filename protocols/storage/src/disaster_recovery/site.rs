@@ -117,8 +117,9 @@ impl Site {
             let interval = config.backup_interval.0;
             fx.arm(Timer::Backup, Span(interval - fx.now().0 % interval));
         }
-        if self.database.is_deleted {
-            fx.arm(Timer::Detect, config.detection_time);
+        if let Some(deleted) = config.delete_at.filter(|_| self.database.is_deleted) {
+            let noticed = deleted.0.saturating_add(config.detection_time.0);
+            fx.arm(Timer::Detect, Span(noticed.saturating_sub(fx.now().0)));
         }
     }
 
