@@ -169,7 +169,8 @@ impl<'a> dyn Engine<'a> + '_ {
     fn expected_violation(&self, name: &str, results: &Results) -> Finding {
         let property = self.property(name, results);
         if let Some(violation) = results.violations.iter().find(|v| v.property == name) {
-            let measured = format!("violated at {}", SimTime(violation.at_ns));
+            let measured =
+                format!("violated at {}: {}", SimTime(violation.at_ns), violation.message);
             Finding::new(&measured, true, property.evidence)
         } else if self.bugs().misses() {
             let reason = "not violated, and the planted bug was never reached";

@@ -56,8 +56,11 @@ impl<'a> dyn Engine<'a> + '_ {
         if world.now.since(since) < UNANSWERED {
             return self.forgotten(last_called_success);
         }
+        // Earlier operations of the same outage may have timed out.
+        let outage = world.ledger.rows.iter().rev().take_while(|row| row.called >= last_success);
+        let began = outage.last().map_or(since, |first| first.called.min(since));
         let what =
-            format!("{} operations are pending and none succeeded since {since}", open.count() + 1);
+            format!("{} operations are pending and none succeeded since {began}", open.count() + 1);
         self.stalled(what, (since, world.now), DEADLINE.max(self.longest_wait()))
     }
 
@@ -81,7 +84,8 @@ impl<'a> dyn Engine<'a> + '_ {
         let what =
             format!("{count} operations failed or timed out and none succeeded since {since}");
         if failed.iter().all(|row| !self.node(row.client).is_up()) {
-            return Progress::Excused(what + ": their clients are down");
+            let reason = self.missing_quorum().unwrap_or_else(|| "their clients are down".into());
+            return Progress::Excused(format!("{what}: {reason}"));
         }
         // After a fault, the protocol's own timeouts decide how long recovery takes.
         let recovery = if world.struck.is_empty() { Span::ZERO } else { self.longest_wait() };
