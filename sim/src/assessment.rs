@@ -11,6 +11,7 @@ pub struct Assessment {
     pub(crate) job: Option<JobStatus>,
     pub(crate) key_figures: &'static [(&'static str, &'static str)],
     duration: Span,
+    elapsed: Span,
     unchecked: Vec<(&'static str, &'static str)>,
     pub(crate) weaker: Vec<(&'static str, &'static str)>,
 }
@@ -39,9 +40,18 @@ impl JobStatus {
 }
 
 impl Assessment {
-    pub(crate) fn new(metrics: Metrics, duration: Span) -> Assessment {
+    pub(crate) fn new(metrics: Metrics, duration: Span, elapsed: Span) -> Assessment {
         let (warnings, unchecked, weaker) = Default::default();
-        Assessment { metrics, warnings, job: None, duration, key_figures: &[], unchecked, weaker }
+        Assessment {
+            metrics,
+            warnings,
+            job: None,
+            duration,
+            elapsed,
+            key_figures: &[],
+            unchecked,
+            weaker,
+        }
     }
 
     /// The final value of a metric; 0 if it was never counted.
@@ -52,6 +62,11 @@ impl Assessment {
     /// The scenario's duration. A run may end earlier.
     pub fn duration(&self) -> Span {
         self.duration
+    }
+
+    /// The simulated time at which the run ended.
+    pub fn elapsed(&self) -> Span {
+        self.elapsed
     }
 
     /// Sets a metric that is computed when the run ends.

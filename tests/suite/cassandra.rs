@@ -73,3 +73,18 @@ fn staleness_is_inconclusive_without_reads() {
     let head = run("[[expect]]\nmetric.stale_reads = { max = 0 }").unwrap();
     assert_eq!(head.verdict, Judgement::Inconclusive);
 }
+
+#[test]
+fn a_periodic_commit_log_qualifies_a_pass() {
+    let headline = |sync: &str| {
+        let text = format!(
+            "protocol = 'cassandra'\nduration = '9s'\nworkload = {{ rate = '100/s', keys = 50 }}\n\
+             fault = [{{ at = '5s', crash = 'servers', restart_after = '1s' }}]\n\
+             [cassandra]\nread_consistency = 'QUORUM'\nwrite_consistency = 'QUORUM'\n\
+             commitlog_sync = '{sync}'"
+        );
+        crate::support::run(&crate::support::from_text("test", &text), 1).head.headline()
+    };
+    assert!(headline("periodic").contains("stale reads after a restart"));
+    assert!(!headline("batch").contains("stale reads"));
+}

@@ -160,3 +160,53 @@ fn a_history_without_reads_gets_a_warning() {
         assert_eq!(head.warnings().len(), warnings, "{mix}");
     }
 }
+
+#[test]
+fn a_figure_without_samples_is_inconclusive() {
+    let (reads, writes) = (&format!("{LOAD}mix.get = 1"), &format!("{LOAD}mix.put = 1"));
+    let wipe = |at: &str| {
+        format!(
+            "cluster.masters = 0\ndisk.damage = 'beyond_budget'\n\
+             hadoop.dfs.heartbeat.interval = 1\nhadoop.dfs.namenode.redundancy.interval.seconds = 1\n\
+             fault = [{{ at = '{at}', wipe = 'n1' }}]"
+        )
+    };
+    let saga = |mix: &str| format!("transactions.mode = 'saga'\n{LOAD}mix = {{ {mix} }}");
+    let lock = "cluster.contenders = 2";
+    let expiry = "zookeeper.sessionTimeout = 4000\nfault = [{ at = '1s', crash = 'client1' }]";
+    let delete = |at: &str| format!("disaster-recovery.delete_at = '{at}'\n{LOAD}");
+    // The last two columns are settings without samples, and with them.
+    for (protocol, check, without, with) in [
+        ("gossip", "rounds", "network.loss = 1", ""),
+        ("zookeeper", "one_live_holder", expiry, lock),
+        ("zookeeper", "handover_ns", "", lock),
+        ("transactions", "isolation_anomalies", &saga("write = 1"), &saga("write = 1, read = 1")),
+        ("transactions", "longest_in_doubt_ns", "", LOAD),
+        ("dht", "wrong_successors", "dht.algorithm = 'kademlia'", ""),
+        ("dht", "wrong_lookups", "", LOAD),
+        ("dht", "keys_lost", reads, writes),
+        ("cassandra", "shadowed_writes", reads, writes),
+        ("cassandra", "divergent_rows", reads, writes),
+        ("hadoop", "missing_blocks_max", &wipe("2s"), &wipe("11s")),
+        ("disaster-recovery", "delete_lost_writes", &delete("11s"), &delete("6s")),
+    ] {
+        let line = match check {
+            "one_live_holder" => format!("{check} = true"),
+            "missing_blocks_max" => format!("metric.{check} = {{ max = 0 }}"),
+            _ => format!("metric.{check} = {{ max = 9_000_000_000 }}"),
+        };
+        let status = |tables| head(protocol, tables, &[&line]).expectation_checks()[0].status;
+        assert_eq!(status(without), CheckStatus::Inconclusive, "{check}");
+        assert_eq!(status(with), CheckStatus::Holds, "{check}");
+    }
+}
+
+#[test]
+fn a_stall_is_dated_from_the_last_success() {
+    let tables = format!(
+        "akka = {{ downing = 'off', ask-timeout = '2s' }}\n{LOAD}arrivals = 'constant'\n\
+         [[fault]]\nat = '2050ms'\ncrash = 'n1'\n"
+    );
+    let stall = head("akka", &tables, &[]).legally_stuck.unwrap();
+    assert!(stall.contains("none succeeded since 2.100000s"), "{stall}");
+}

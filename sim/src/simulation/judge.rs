@@ -13,6 +13,7 @@ use crate::catalog::WORLD_METRICS;
 use crate::check::Verdict;
 use crate::plan::{Expect, Watch};
 use crate::record::{EvidenceWriter, Judgement, Measured, Metrics, Violation, ViolationKind};
+use crate::time::Span;
 
 /// The property that the linearizability checker decides.
 pub(crate) const LINEARIZABLE: &str = "linearizable";
@@ -87,7 +88,8 @@ impl<'a> dyn Engine<'a> + '_ {
             let why = why.clone();
             self.world_mut().violate("progress", ViolationKind::Liveness, &[], why, citation);
         }
-        let mut assessment = Assessment::new(self.metrics(), self.plan().duration);
+        let elapsed = Span(self.world().now.0);
+        let mut assessment = Assessment::new(self.metrics(), self.plan().duration, elapsed);
         if self.no_server_ran() {
             assessment.warn(NO_SERVER);
         }

@@ -235,6 +235,11 @@ impl Protocol for Gossip {
             run.unchecked(&["rounds", "uninformed", "rumours_sent"], "there are no rumours");
         } else if config.spread == config::Spread::Flood {
             run.unchecked(&["rounds"], "flooding has no rounds");
+        } else if run.metric("deliveries") == 0 {
+            run.unchecked(&["rounds"], "no rumour was delivered");
+        }
+        if config.detector.is_swim() {
+            run.unchecked(&["completeness"], "SWIM sends no heartbeats");
         }
         if run.metric("detections") == 0 {
             run.unchecked(&["detection_mean_ns", "detection_max_ns"], "no crash was detected");

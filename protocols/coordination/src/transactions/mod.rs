@@ -103,6 +103,7 @@ impl Protocol for Transactions {
         ("longest_in_doubt_ns", "longest time in doubt"),
         ("lock_timeouts", "lock timeouts"),
         ("compensations", "compensations"),
+        ("isolation_anomalies", "kinds of isolation anomaly"),
     ];
 
     fn boot(boot: Boot<'_, Self>, fx: &mut Fx<'_>) -> Self {

@@ -149,8 +149,12 @@ impl protocol::Config for Config {
         }
         let granted = self.negotiate(self.requested_timeout());
         if granted != self.requested_timeout() && self.session_timeout != default.session_timeout {
-            let problem = format!("is outside 2 to 20 ticks, so servers grant {granted}");
-            remarks.push(remark(false, "sessionTimeout", &problem, "change it or `tickTime`"));
+            let problem = format!(
+                "is outside 2 to 20 ticks, so servers grant {granted}; until then, clients use it \
+                 for their connection timeout"
+            );
+            let help = "change it or `tickTime`; both are in milliseconds";
+            remarks.push(remark(false, "sessionTimeout", &problem, help));
         }
         if self.recipe == Recipe::Election && self.hold_time != default.hold_time {
             remarks.push(remark(false, "hold_time", "has no effect on an election", "remove it"));

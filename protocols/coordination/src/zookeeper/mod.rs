@@ -218,6 +218,12 @@ impl Protocol for ZooKeeper {
 
     fn assess(_: &config::Config, run: &mut Assessment) {
         run.set_metric("handover_ns", run.metric("handover_ns_max").unsigned_abs());
+        if run.metric("handover_ns") == 0 {
+            run.unchecked(&["handover_ns"], "the lock never changed hands");
+        }
+        if run.metric("acquisitions") == 0 {
+            run.unchecked(&["one_live_holder"], "the lock was never acquired");
+        }
         if run.metric("elections") == 0 {
             run.warn("no leader was elected");
         }

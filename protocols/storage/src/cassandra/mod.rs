@@ -116,6 +116,7 @@ impl Protocol for Cassandra {
         ("stale_reads", "stale reads"),
         ("longest_staleness_ns", "longest staleness"),
         ("shadowed_writes", "writes lost to clock skew"),
+        ("resurrected_reads", "reads of deleted data"),
         ("divergent_rows", "divergent rows at the end"),
         ("timeouts", "timeouts"),
         ("unavailables", "unavailable errors"),

@@ -151,8 +151,9 @@ impl Server {
             }
         }
         let may_have_lost_writes = fx.incarnation() > 0 && !fx.config().is_batch();
-        if may_have_lost_writes || !fx.config().quorums_intersect() {
-            fx.note(Event::StaleReadsAllowed);
+        let quorums_intersect = fx.config().quorums_intersect();
+        if may_have_lost_writes || !quorums_intersect {
+            fx.note(Event::StaleReadsAllowed { quorums_intersect });
         }
         if self.membership.is_replica {
             let position = self.membership.position(fx.me());

@@ -227,6 +227,9 @@ impl Protocol for Dht {
         run.accepts_any_reply();
         let mean = run.metric("hops_total") * 1000 / run.metric("lookups").max(1);
         run.set_metric("hops_mean_milli", mean.unsigned_abs());
+        if run.metric("lookups") == 0 {
+            run.unchecked(&["hops_mean_milli"], "no lookup completed");
+        }
         if config.algorithm == Algorithm::Kademlia {
             run.unchecked(&["ring_connected"], "Kademlia has no successor lists");
         }

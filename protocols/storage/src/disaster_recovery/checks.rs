@@ -122,7 +122,10 @@ impl Losses {
         let restored = self.restored.or(Some(SimTime(run.duration().0)));
         run.set_metric("delete_rto_ns", span(self.deleted, restored));
         if self.deleted.is_none() {
-            run.unchecked(&["delete_rpo_ns", "delete_rto_ns"], "nothing was deleted");
+            run.unchecked(
+                &["delete_lost_writes", "delete_rpo_ns", "delete_rto_ns"],
+                "nothing was deleted",
+            );
         } else if self.restored.is_none() {
             run.warn("the deleted data was not restored");
             run.unchecked(&["delete_rto_ns"], "the deleted data was not restored");

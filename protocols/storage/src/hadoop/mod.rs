@@ -16,6 +16,7 @@ use rehearsal_sim::history::CallId;
 use rehearsal_sim::protocol::{
     self, Boot, Input, NodeId, Probe, Protocol, Reach, RoleInfo, Standing,
 };
+use rehearsal_sim::time::Span;
 use rehearsal_sim::view::View;
 
 use self::hdfs::Request;
@@ -87,6 +88,7 @@ impl Protocol for Hadoop {
         "missing_blocks_max",
         "under_replicated_blocks_max",
         "re_replication_ms_max",
+        "block_map_current_at_ms_max",
         "under_replicated_at_ms_max",
         "re_replicated_at_ms_max",
         "jobs_submitted",
@@ -211,7 +213,7 @@ impl Protocol for Hadoop {
         reach.missing_majority(Role::JournalNode)
     }
 
-    fn assess(_: &config::Config, run: &mut Assessment) {
+    fn assess(config: &config::Config, run: &mut Assessment) {
         run.accepts_any_reply();
         run.warn_of("missing_blocks_max", "blocks that had no live replica");
         run.warn_of("volume_failures", "DataNode restarts with an empty or corrupt disk");
@@ -222,6 +224,17 @@ impl Protocol for Hadoop {
             ("re_replication_ns", "re_replication_ms_max"),
         ] {
             run.set_metric(duration, run.metric(gauge).unsigned_abs() * 1_000_000);
+        }
+        let current_at = Span::millis(run.metric("block_map_current_at_ms_max").unsigned_abs());
+        if run.elapsed() > current_at + config::secs(config.redundancy_s) * 2 {
+            for name in ["missing_blocks_max", "under_replicated_blocks_max"] {
+                if run.metric(name) == 0 {
+                    run.unchecked(
+                        &[name],
+                        "no NameNode knew the state of every DataNode at the end",
+                    );
+                }
+            }
         }
         if run.metric("dead_datanodes") == 0 {
             run.unchecked(&["dead_after_ns", "dead_after_ms_max"], "no DataNode was declared dead");

@@ -96,6 +96,9 @@ impl Monitor<Event> for Durability {
         }
         run.set_metric("in_doubt_at_end", open);
         run.set_metric("longest_in_doubt_ns", self.longest.0);
+        if self.states.iter().all(Vec::is_empty) {
+            run.unchecked(&["in_doubt_at_end", "longest_in_doubt_ns"], "no participant voted");
+        }
         if is_blocked {
             run.warn("participants were still in doubt at the end");
         }

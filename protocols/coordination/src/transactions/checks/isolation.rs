@@ -58,6 +58,7 @@ impl Monitor<Event> for Isolation {
 
     fn finish(&mut self, run: &mut Assessment) -> Result<(), Breach> {
         if self.reads == 0 {
+            run.unchecked(&["isolation_anomalies"], "no read was committed");
             return Ok(());
         }
         let demand = Demand { level: Level::StrictSerializable, has_real_time: true };
@@ -66,11 +67,18 @@ impl Monitor<Event> for Isolation {
         match result.verdict {
             Verdict::Pass => {}
             Verdict::Inconclusive(_) => {
-                run.unchecked(&["strict_serializable"], "the history is too large");
+                run.set_metric("undecided_histories", 1);
+                run.unchecked(
+                    &["strict_serializable", "isolation_anomalies"],
+                    "the history is too large",
+                );
             }
             Verdict::Fail(_) if self.is_saga => {
                 run.warn("clients saw the intermediate states of sagas");
-                run.unchecked(&["strict_serializable"], "sagas are not isolated");
+                run.unchecked(
+                    &["strict_serializable"],
+                    "sagas promise no isolation; see `isolation_anomalies`",
+                );
             }
             Verdict::Fail(explanation) => {
                 return Err(Breach { message: explanation.sentence, nodes: Vec::new() });

@@ -132,6 +132,10 @@ impl Monitor<Event> for Convergence {
             rows.next().is_some_and(|first| rows.any(|row| row != first))
         });
         run.set_metric("divergent_rows", divergent.count() as u64);
+        let mut replicas = self.keys.iter().flat_map(|(_, replicas)| replicas);
+        if replicas.all(|(_, row)| row.cells().is_empty()) {
+            run.unchecked(&["divergent_rows"], "no replica has a row");
+        }
         Ok(())
     }
 }

@@ -32,8 +32,10 @@ pub(crate) enum Event {
         key: Key,
         row: Row,
     },
-    /// The quorums do not intersect, or a server has restarted with a periodic commit log.
-    StaleReadsAllowed,
+    /// A server has restarted with a periodic commit log, or the quorums do not intersect.
+    StaleReadsAllowed {
+        quorums_intersect: bool,
+    },
     Chosen {
         key: Key,
         ballot: Ballot,

@@ -46,6 +46,8 @@ pub(super) struct Visibility {
     /// The event number and time at which each call reached its coordinator.
     starts: Vec<(u64, SimTime)>,
     allows_stale_reads: bool,
+    has_disjoint_quorums: bool,
+    writes: u64,
     examined: u64,
     behind: [u64; BEHIND.len()],
     first_reads: u64,
@@ -65,6 +67,7 @@ impl Visibility {
     }
 
     fn on_write(&mut self, call: CallId, key: Key, cell: Cell, note: &Note<'_, Event>) {
+        self.writes += 1;
         let (started, _) = *self.start(call);
         let History { columns, unread, .. } = self.keys.entry(key);
         *unread = Some(note.nth);
@@ -131,7 +134,10 @@ impl Monitor<Event> for Visibility {
                 }
             }
             Event::Purged { key, horizon } => self.keys.entry(key).purged_before = horizon,
-            Event::StaleReadsAllowed => self.allows_stale_reads = true,
+            Event::StaleReadsAllowed { quorums_intersect } => {
+                self.allows_stale_reads = true;
+                self.has_disjoint_quorums |= !quorums_intersect;
+            }
             _ => {}
         }
         Ok(())
@@ -150,6 +156,14 @@ impl Monitor<Event> for Visibility {
         run.set_metric("longest_staleness_ns", self.longest_staleness.0);
         run.set_metric("resurrected_reads", self.resurrected_reads);
         run.set_metric("shadowed_writes", self.shadowed_writes);
+        if self.has_disjoint_quorums {
+            run.unchecked(&["quorum_visibility"], "the read and write quorums need not intersect");
+        } else if self.allows_stale_reads {
+            run.warn_of("stale_reads", "stale reads after a restart with a periodic commit log");
+        }
+        if self.writes == 0 {
+            run.unchecked(&["shadowed_writes"], "no write was acknowledged");
+        }
         if self.behind[0] == 0 {
             let reason = "no read was measured";
             run.unchecked(&BEHIND.map(|(_, name)| name)[1..], reason);

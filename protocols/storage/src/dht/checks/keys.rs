@@ -82,6 +82,9 @@ impl Monitor<Event> for Keys {
             .filter(|key| key.written.is_some() && key.copies.iter().all(is_gone));
         run.set_metric("keys_lost", lost.count() as u64);
         run.set_metric("missed_reads", self.missed_reads);
+        if self.keys.values().all(|key| key.written.is_none()) {
+            run.unchecked(&["keys_lost", "missed_reads"], "no key was written");
+        }
         Ok(())
     }
 }

@@ -17,6 +17,7 @@ struct Lookups {
     /// Each Chord node's successor, which is the node itself if it knows no other.
     successors: Vec<Option<NodeId>>,
     has_churned: bool,
+    resolved: u64,
     checked: u64,
     wrong: u64,
     last_wrong: SimTime,
@@ -29,6 +30,7 @@ pub(super) fn monitor(cluster: &Cluster) -> Box<dyn Monitor<Event>> {
         ids: vec![0; cluster.voters],
         successors: vec![None; cluster.voters],
         has_churned: false,
+        resolved: 0,
         checked: 0,
         wrong: 0,
         last_wrong: SimTime::ZERO,
@@ -74,6 +76,7 @@ impl Monitor<Event> for Lookups {
                 self.successors[note.node.index()] = Some(*list.first().unwrap_or(&note.node));
             }
             Event::Resolved { target, owner, algorithm } => {
+                self.resolved += 1;
                 self.checked += u64::from(!self.has_churned);
                 let Some(right) = self.owner(target.0, algorithm).filter(|right| *right != owner)
                 else {
@@ -110,6 +113,12 @@ impl Monitor<Event> for Lookups {
         run.set_metric("wrong_successors", wrong.count() as u64);
         run.set_metric("wrong_lookups", self.wrong);
         run.set_metric("last_wrong_lookup_ms", self.last_wrong.0 / 1_000_000);
+        if self.members.values().all(|node| self.successors[node.index()].is_none()) {
+            run.unchecked(&["wrong_successors"], "no running node has a successor");
+        }
+        if self.resolved == 0 {
+            run.unchecked(&["wrong_lookups", "last_wrong_lookup_ms"], "no lookup was resolved");
+        }
         Ok(())
     }
 }

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Monitor, Note};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::time::SimTime;
 
 use crate::dht::Event;
 
@@ -53,8 +54,7 @@ impl Ring {
         }
     }
 
-    fn check(&mut self, node: NodeId, list: &[NodeId]) -> Result<(), Breach> {
-        self.checked += 1;
+    fn check(&self, node: NodeId, list: &[NodeId]) -> Result<(), Breach> {
         let is_stable = |other: &NodeId| self.is_stable[other.index()];
         match self.after(node).find(is_stable) {
             Some(next) if list.iter().copied().find(is_stable) != Some(next) => {
@@ -84,6 +84,8 @@ impl Monitor<Event> for Ring {
             Event::Successors { list, capacity }
                 if !self.has_split && self.longest_gap < (self.ids.len() - 1).min(*capacity) =>
             {
+                // The initial lists are built from the true ring, so they are no evidence.
+                self.checked += u64::from(note.at > SimTime::ZERO);
                 self.unchecked.push((note.node, list.clone()));
                 while self.nodes.len() == self.ids.len()
                     && let Some((node, list)) = self.unchecked.pop()
@@ -97,6 +99,9 @@ impl Monitor<Event> for Ring {
     }
 
     fn examined(&self) -> Option<Evidence> {
-        Some(Evidence::new(self.checked, "successor lists"))
+        Some(Evidence::new(
+            self.checked.saturating_sub(self.unchecked.len() as u64),
+            "successor lists",
+        ))
     }
 }

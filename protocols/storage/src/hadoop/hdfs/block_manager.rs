@@ -192,6 +192,14 @@ impl BlockManager {
 
     /// One round of the redundancy monitor. Blocks with the fewest replicas are copied first.
     pub(super) fn repair(&mut self, namespace: &Namespace, log: &mut EditLog, fx: &mut Fx<'_>) {
+        let recent = secs(fx.config().heartbeat_s) * 2;
+        if self
+            .nodes
+            .iter()
+            .all(|node| !node.is_live || fx.now().since(node.last_heartbeat) < recent)
+        {
+            fx.gauge("block_map_current_at_ms", (fx.now().0 / 1_000_000) as i64);
+        }
         if !std::mem::take(&mut self.needs_scan) {
             return;
         }
