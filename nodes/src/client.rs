@@ -1,12 +1,13 @@
 //! A client: sends each request once, as Maelstrom's clients do, and reports what it observes.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::rc::Rc;
 
 use rehearsal_sim::check::model::RegisterReply;
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::protocol::{Input, NodeId};
 use rehearsal_sim::service::Outcome;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::Span;
 
 use crate::config::Workload;
@@ -35,7 +36,7 @@ pub(crate) struct Client {
     index: u32,
     next_server: u32,
     last_id: u64,
-    pending: BTreeMap<u64, Pending>,
+    pending: SortedMap<u64, Pending>,
     queue: VecDeque<(CallId, Request)>,
     consumer: Consumer,
     /// The servers that have not answered the final read.
@@ -56,7 +57,7 @@ impl Client {
             index,
             next_server: index % session.servers,
             last_id: fx.incarnation() << 24,
-            pending: BTreeMap::new(),
+            pending: SortedMap::new(),
             queue: VecDeque::new(),
             consumer: Consumer::default(),
             unread: (0..session.servers).map(NodeId).collect(),

@@ -1,6 +1,6 @@
 //! Maelstrom's services: three key-value stores and a timestamp oracle.
 
-use std::collections::BTreeMap;
+use rehearsal_sim::sorted::SortedMap;
 
 use serde_json::{Value, json};
 
@@ -18,7 +18,7 @@ pub(crate) struct Services {
     sequential: Store,
     eventual: Store,
     /// The latest version of `seq-kv` that each node has observed.
-    observed: BTreeMap<String, u64>,
+    observed: SortedMap<String, u64>,
     timestamps: u64,
 }
 
@@ -56,7 +56,7 @@ impl Services {
 #[derive(Default)]
 struct Store {
     version: u64,
-    keys: BTreeMap<String, Vec<(u64, Value)>>,
+    keys: SortedMap<String, Vec<(u64, Value)>>,
 }
 
 impl Store {

@@ -6,6 +6,8 @@ use std::io::ErrorKind;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 
+use rehearsal_sim::sort::CompactSort;
+
 use crate::diagnose;
 use crate::library;
 use crate::report::Finding;
@@ -167,7 +169,7 @@ fn neighbour(path: &Path) -> Option<String> {
         .filter_map(|entry| entry.ok()?.file_name().into_string().ok())
         .filter(|name| name.ends_with(".toml"))
         .collect();
-    names.sort();
+    names.compact_sort();
     let near = diagnose::nearest_name(path.file_name()?.to_str()?, &names)?;
     Some(folder.join(near).display().to_string())
 }

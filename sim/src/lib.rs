@@ -32,4 +32,4 @@ pub use rehearsal_check as check;
 pub use rehearsal_core::{history, service, time};
 
 #[doc(hidden)]
-pub use rehearsal_core::quantity;
+pub use rehearsal_core::{quantity, sort, sorted};

@@ -7,6 +7,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use rehearsal_reports::index::{Index, Page, Run, Shelf, Sweep, Unreadable};
+use rehearsal_sim::sort::CompactSort;
 use serde_json::Value;
 
 use super::results::shown;
@@ -58,7 +59,7 @@ impl Listing {
                 listing.has_sweep |= name == "sweep.json";
             }
         }
-        listing.folders.sort();
+        listing.folders.compact_sort();
         Ok(listing)
     }
 }

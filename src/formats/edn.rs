@@ -2,6 +2,8 @@
 //!
 //! Tags are read over, as `#jepsen.history.Op{..}` says nothing that its map does not say.
 
+use rehearsal_sim::sort::CompactSort;
+
 use super::number;
 use super::source::{ReadError, Source, shown};
 use super::value::Value;
@@ -187,7 +189,7 @@ impl<'t> Reader<'_, 't> {
         match self.peek() {
             Some(b'{') => {
                 let mut items = self.items(b'}', depth)?;
-                items.sort();
+                items.compact_sort();
                 items.dedup();
                 Ok(Value::Set(items))
             }

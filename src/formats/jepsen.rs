@@ -1,7 +1,7 @@
 //! Jepsen's histories: maps with `:process`, `:type`, `:f`, `:value`, `:time`, as EDN (one after
 //! the other, or one vector) or as JSON (elle-cli's array, or one object a line).
 
-use std::collections::BTreeMap;
+use rehearsal_sim::sorted::SortedMap;
 
 use super::operations::{Event, Kind, Process};
 use super::source::{ReadError, Source, shown};
@@ -48,7 +48,7 @@ pub(super) fn read(source: &Source<'_>, format: Format) -> Result<Read, ReadErro
 /// events, only the order within a process matters. The position of an `info` never does.
 fn first_out_of_order(events: &[Event], timestamps: &[Option<Value>]) -> Option<usize> {
     let has_real_time = events.iter().any(|event| event.kind == Kind::Invoke);
-    let mut latest = BTreeMap::new();
+    let mut latest = SortedMap::new();
     events.iter().zip(timestamps).find_map(|(event, time)| {
         let time = time.as_ref().filter(|time| event.kind != Kind::Info && !time.is_nil())?;
         let previous = latest.insert((!has_real_time).then_some(&event.process), time)?;

@@ -1,6 +1,8 @@
 //! LiMo's and Violin's histories: `# @object atomic-queue`, then events, a line each: `[1] call
 //! enq(3)`, `[1] return`, `[2] return 3`, `[2] return empty`.
 
+use rehearsal_sim::sorted::SortedMap;
+
 use super::operations::{Event, Kind, Process};
 use super::source::{ReadError, Source, shown};
 use super::value::Value;
@@ -11,7 +13,7 @@ pub(super) const OBJECT: &str = "@object";
 
 pub(super) fn read(source: &Source<'_>) -> Result<Read, ReadError> {
     let mut read = Read::default();
-    let mut called: std::collections::BTreeMap<u32, String> = std::collections::BTreeMap::new();
+    let mut called: SortedMap<u32, String> = SortedMap::new();
     for (at, line) in source.filled_lines() {
         if let Some(comment) = line.strip_prefix('#') {
             if let Some(object) = comment.trim().strip_prefix(OBJECT) {

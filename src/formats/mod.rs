@@ -8,6 +8,8 @@
 mod edn;
 mod jepsen;
 mod json;
+use rehearsal_sim::sorted::SortedSet;
+
 pub mod judge;
 mod limo;
 mod number;
@@ -23,8 +25,6 @@ pub use operations::{Ending, Kind, Moment, Operation, Process};
 pub use source::ReadError;
 pub use value::Value;
 pub use write::Written;
-
-use std::collections::BTreeSet;
 
 use source::Source;
 
@@ -204,7 +204,7 @@ struct Read {
     has_times: bool,
     counts_stamps: bool,
     /// The offsets of the events marked `:final? true`.
-    finals: BTreeSet<usize>,
+    finals: SortedSet<usize>,
     /// The offset of the first event whose timestamp contradicts file order.
     out_of_order: Option<usize>,
 }

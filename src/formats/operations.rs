@@ -1,7 +1,8 @@
 //! Operations as every format tells them, put together from their calls and their ends.
 
-use std::collections::BTreeMap;
 use std::fmt;
+
+use rehearsal_sim::sorted::SortedMap;
 
 use super::Read;
 use super::source::{ReadError, Source};
@@ -134,7 +135,7 @@ pub(super) fn pair(
     let events = std::mem::take(&mut read.events);
     let has_calls = events.iter().any(|event| event.kind == Kind::Invoke);
     let mut operations: Vec<Operation> = Vec::new();
-    let mut open: BTreeMap<Process, usize> = BTreeMap::new();
+    let mut open: SortedMap<Process, usize> = SortedMap::new();
     for (number, event) in events.into_iter().enumerate() {
         let moment = Moment {
             event: u32::try_from(number + 1).unwrap_or(u32::MAX),
@@ -173,7 +174,7 @@ fn call(
     event: Event,
     moment: Moment,
     operations: &mut Vec<Operation>,
-    open: &mut BTreeMap<Process, usize>,
+    open: &mut SortedMap<Process, usize>,
 ) -> Result<(), ReadError> {
     if let Some(&which) = open.get(&event.process) {
         let other = &operations[which];

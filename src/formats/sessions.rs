@@ -7,7 +7,7 @@
 //!   sessions.
 //! - dbcop: JSON, an array of sessions, each an array of `{"events": [..], "committed": true}`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use rehearsal_sim::sorted::{SortedMap, SortedSet};
 
 use super::operations::{Event, Kind, Process};
 use super::source::{ReadError, Source, shown, words};
@@ -40,7 +40,7 @@ fn finish(
 ) -> Result<Read, ReadError> {
     let steps = || sessions.iter().flat_map(|(_, all)| all).flat_map(|one| &one.steps);
     let wrote = |step: &&Step| step.writes && step.value == Value::Int(0);
-    let zeros: BTreeSet<Value> = steps().filter(wrote).map(|step| step.key.clone()).collect();
+    let zeros: SortedSet<Value> = steps().filter(wrote).map(|step| step.key.clone()).collect();
     if let Some(step) = steps().find(|step| step.writes && step.value.is_nil()) {
         let help = "every write needs a value";
         return Err(source.error(step.at, "this write has no value", help));
@@ -76,7 +76,7 @@ fn finish(
 /// `w(k,v,session,transaction)`.
 pub(super) fn read_plume(source: &Source<'_>) -> Result<Read, ReadError> {
     let mut order: Vec<(u32, i64)> = Vec::new();
-    let mut found: BTreeMap<(u32, i64), Transaction> = BTreeMap::new();
+    let mut found: SortedMap<(u32, i64), Transaction> = SortedMap::new();
     let mut aborted = 0_i64;
     for (at, line) in source.filled_lines() {
         let wrong = |what: &str| {
@@ -106,7 +106,7 @@ pub(super) fn read_plume(source: &Source<'_>) -> Result<Read, ReadError> {
         let (key, value) = (plain_value(key), plain_value(value));
         one.steps.push(Step { at, writes, key, value });
     }
-    let mut sessions: BTreeMap<u32, Vec<Transaction>> = BTreeMap::new();
+    let mut sessions: SortedMap<u32, Vec<Transaction>> = SortedMap::new();
     for name in order {
         sessions.entry(name.0).or_default().extend(found.remove(&name));
     }

@@ -2,6 +2,8 @@
 
 use std::fmt::Write as _;
 
+use rehearsal_sim::sort::CompactSort;
+
 use super::{Format, number};
 
 /// A value of a history.
@@ -81,7 +83,7 @@ impl Value {
             Value::List(items) => items.iter_mut().for_each(|item| item.normalize(format)),
             Value::Set(items) => {
                 items.iter_mut().for_each(|item| item.normalize(format));
-                items.sort();
+                items.compact_sort();
                 items.dedup();
             }
             Value::Map(pairs) => {
@@ -89,7 +91,7 @@ impl Value {
                     key.normalize(format);
                     value.normalize(format);
                 }
-                pairs.sort_by(|a, b| a.0.cmp(&b.0));
+                pairs.compact_sort_by(|a, b| a.0.cmp(&b.0));
             }
             _ => {}
         }

@@ -5,10 +5,9 @@
 //! compare-and-set and an empty read assert something. It is of the nemesis, whom other checkers
 //! pass over.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::history::{ToldCall, ToldHistory};
 use rehearsal_sim::service::{Outcome, Said, Told};
+use rehearsal_sim::sorted::SortedMap;
 
 use super::jepsen::MANIFEST;
 use super::judge::Dialect;
@@ -51,7 +50,7 @@ impl Written {
     /// as a single object. Empty if the operations have no keys.
     #[must_use]
     pub fn by_key(&self) -> Vec<(Value, Written)> {
-        let mut histories: BTreeMap<&Value, Vec<Event>> = BTreeMap::new();
+        let mut histories: SortedMap<&Value, Vec<Event>> = SortedMap::new();
         for event in &self.events {
             let key = event.iter().find(|(name, _)| name.name() == Some("key"));
             let Some((_, key)) = key else { continue };
@@ -128,7 +127,7 @@ impl Written {
             moments.extend(operation.ended.map(|ended| (ended.event, number, false)));
         }
         moments.sort_unstable();
-        let mut numbers: BTreeMap<Process, u32> = BTreeMap::new();
+        let mut numbers: SortedMap<Process, u32> = SortedMap::new();
         let mut events = vec![manifest_event(&manifest)];
         for (_, number, is_call) in moments {
             let operation = &recorded.operations[number];
@@ -187,7 +186,7 @@ fn manifest_event(manifest: &Manifest) -> Event {
 /// A process for each call, such that no process does two things at once.
 fn processes(calls: &[ToldCall]) -> Vec<u32> {
     // Of each client the processes, with when each is free again.
-    let mut pools: BTreeMap<u32, Vec<(u32, Option<u64>)>> = BTreeMap::new();
+    let mut pools: SortedMap<u32, Vec<(u32, Option<u64>)>> = SortedMap::new();
     let mut next = 0;
     let mut chosen = Vec::with_capacity(calls.len());
     for call in calls {

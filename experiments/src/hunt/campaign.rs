@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use rehearsal_scenarios::Loaded;
 use rehearsal_sim::record::{Judgement, ViolationKind};
+use rehearsal_sim::sort::CompactSort;
 
 use crate::error::Failure;
 use crate::exec;
@@ -131,7 +132,9 @@ impl Tally {
         let mut ratios: Vec<Ratio> = self.splits.iter().filter_map(ratio).collect();
         ratios.retain(|ratio| ratio.is_trigger() || ratio.is_suppressor());
         let strength = |ratio: &Ratio| ratio.ratio.max(0.01).ln().abs();
-        ratios.sort_by(|a, b| strength(b).total_cmp(&strength(a)).then(a.family.cmp(b.family)));
+        ratios.compact_sort_by(|a, b| {
+            strength(b).total_cmp(&strength(a)).then(a.family.cmp(b.family))
+        });
         ratios
     }
 }

@@ -3,6 +3,8 @@
 use std::fmt::{self, Write as _};
 use std::sync::Arc;
 
+use rehearsal_sim::sort::CompactSort;
+
 /// A generated scenario. Both `Display` and `Debug` print a runnable scenario file.
 #[derive(Clone)]
 pub struct Day {
@@ -201,7 +203,7 @@ impl Day {
     /// down or paused is left alone until it is back.
     fn fault_tables(&self) -> String {
         let mut faults: Vec<&Fault> = self.faults.iter().collect();
-        faults.sort_by_key(|fault| fault.at_ms);
+        faults.compact_sort_by_key(|fault| fault.at_ms);
         let mut busy_until = vec![0; self.nodes() as usize];
         let mut text = String::new();
         for Fault { at_ms, lasts_ms, trouble } in faults {

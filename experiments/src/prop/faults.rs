@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
 use rehearsal_sim::plan::{Change, DiskFault, Fault, Occurrence, PlannedFault, Weather, When};
+use rehearsal_sim::sort::CompactSort;
 
 /// A kind of fault that [`Scenarios`](super::scenarios::Scenarios) generates. All are temporary.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -116,7 +117,7 @@ pub(super) struct Targets {
 impl Targets {
     /// Writes `[[fault]]` tables in order of time, omitting faults that have no target.
     pub(super) fn tables(&self, mut faults: Vec<Generated>) -> String {
-        faults.sort_by_key(|fault| fault.at_ms);
+        faults.compact_sort_by_key(|fault| fault.at_ms);
         let mut busy_until = BTreeMap::new();
         let table = |fault: &Generated| {
             let Generated { kind, at_ms, lasts_ms, .. } = *fault;

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use rehearsal_scenarios::text::{MAX_SOURCE_BYTES, read_file};
 use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::sort::CompactSort;
 
 use crate::property;
 
@@ -18,7 +19,7 @@ fn files(folder: &Path) -> Vec<PathBuf> {
             !path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"._"))
         })
         .collect();
-    files.sort();
+    files.compact_sort();
     files
 }
 

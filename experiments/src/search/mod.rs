@@ -13,6 +13,7 @@ use std::ops::Range;
 use rehearsal_scenarios::{Loaded, Request, load};
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::record::{Head, Violation, ViolationKind};
+use rehearsal_sim::sort::CompactSort;
 use rehearsal_sim::time::Span;
 use serde::Serialize;
 
@@ -115,7 +116,7 @@ impl Search<'_> {
         let mut measured: Vec<&str> =
             expected.iter().map(|(_, measured)| measured.as_str()).collect();
         // What is no number, like "no operation succeeded", is worse than any.
-        measured.sort_by(|a, b| number(a).total_cmp(&number(b)));
+        measured.compact_sort_by(|a, b| number(a).total_cmp(&number(b)));
         Tried {
             value: self.vary.values[index].clone(),
             held,

@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use rehearsal_scenarios::validation::{
     CheckFile, Expect, FEWEST_RUNS, Formula, LATENCIES, Point, RESOLUTION, Rule,
 };
+use rehearsal_sim::sort::CompactSort;
 use serde::Serialize;
 
 use super::Method;
@@ -251,7 +252,7 @@ impl Evaluator<'_> {
             |found: Estimate| (found.mean, [found.mean - found.reach, found.mean + found.reach]);
         if let Some(share) = expect.quantile {
             let mut sorted: Vec<f64> = numbers.iter().map(|(number, _)| *number).collect();
-            sorted.sort_by(f64::total_cmp);
+            sorted.compact_sort_by(f64::total_cmp);
             let found = statistics::quantile(&sorted, share);
             return found.ok_or_else(|| {
                 format!("{} are too few for this quantile", runs(sorted.len() as u64))
@@ -357,7 +358,7 @@ impl Evaluator<'_> {
         }
         let mut numbers: Vec<f64> =
             self.numbers(expect)?.iter().map(|(number, _)| *number).collect();
-        numbers.sort_by(f64::total_cmp);
+        numbers.compact_sort_by(f64::total_cmp);
         let mut samples: Vec<(f64, u64)> = Vec::new();
         for number in numbers {
             match samples.last_mut() {

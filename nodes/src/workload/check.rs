@@ -1,7 +1,5 @@
 //! Records the clients' history, and passes it to the workload's checker when the run ends.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::check::model::{Counter, CounterOp, CounterReply, Set, SetOp, SetReply};
 use rehearsal_sim::check::transactions::{Anomaly, Demand, Level, list_append, rw_register};
@@ -10,6 +8,7 @@ use rehearsal_sim::history::{Call, CallId, History};
 use rehearsal_sim::invariant::{Breach, Evidence, Monitor, Note};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::service::Outcome;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::SimTime;
 
 use super::{Reply, Request, kafka};
@@ -27,7 +26,7 @@ pub(super) type Calls = [Call<Request, Reply>];
 pub(crate) struct Checker {
     history: History<Request, Reply>,
     /// Maps the engine's call IDs to those of the history.
-    open: BTreeMap<u64, u64>,
+    open: SortedMap<u64, u64>,
     final_reads: Vec<(NodeId, SimTime, Reply)>,
 }
 
@@ -101,7 +100,7 @@ impl Monitor<Event> for Checker {
 impl Checker {
     /// A program that rejects every write, for example, has a valid but meaningless history.
     fn lacks_a_request_type(&self) -> bool {
-        let mut counts = BTreeMap::<&str, [u64; 2]>::new();
+        let mut counts = SortedMap::<&str, [u64; 2]>::new();
         for call in &self.history.calls {
             let is_ok = matches!(call.outcome, Outcome::Ok(_));
             counts.entry(call.operation.name()).or_default()[usize::from(is_ok)] += 1;

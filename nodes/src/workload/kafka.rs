@@ -1,10 +1,9 @@
 //! The kafka workload's consumer and check.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::check::Verdict;
 use rehearsal_sim::check::log::{LogOp, LogRules, LogStep, log};
 use rehearsal_sim::service::Outcome;
+use rehearsal_sim::sorted::SortedMap;
 
 use super::check::{Calls, blame, convert};
 use super::{Reply, Request};
@@ -12,8 +11,8 @@ use super::{Reply, Request};
 /// A client's position in each log.
 #[derive(Default)]
 pub(crate) struct Consumer {
-    next: BTreeMap<u64, u64>,
-    last_polled: BTreeMap<u64, u64>,
+    next: SortedMap<u64, u64>,
+    last_polled: SortedMap<u64, u64>,
 }
 
 impl Consumer {
@@ -73,7 +72,7 @@ pub(super) fn check(calls: &Calls) -> Verdict {
 
 /// Checks that neither a poll nor a committed offset makes a consumer skip a record.
 fn check_offsets(calls: &Calls) -> Verdict {
-    let (mut sent, mut uncommitted) = (Vec::new(), BTreeMap::new());
+    let (mut sent, mut uncommitted) = (Vec::new(), SortedMap::new());
     for call in calls {
         match (&call.operation, &call.outcome) {
             (Request::Send { key, .. }, Outcome::Ok(Reply::Offset(at))) => sent.push((*key, *at)),

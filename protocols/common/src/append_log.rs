@@ -1,10 +1,10 @@
 //! The state machine of the log service.
 
-use std::collections::BTreeMap;
-
 pub use rehearsal_sim::authoring::append_log::{
     AppendLogModel, AppendLogService, Operation, Reply,
 };
+
+use rehearsal_sim::sorted::SortedMap;
 
 use crate::digest;
 use crate::machine::Machine;
@@ -12,7 +12,7 @@ use crate::machine::Machine;
 /// The machine: the entries of each log.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct AppendLog {
-    logs: BTreeMap<u64, Vec<u64>>,
+    logs: SortedMap<u64, Vec<u64>>,
 }
 
 impl Machine for AppendLog {
@@ -75,7 +75,7 @@ mod tests {
             ops in proptest::collection::vec(operations(), 0..40)
         ) {
             let mut machine = AppendLog::default();
-            let mut states = BTreeMap::new();
+            let mut states = SortedMap::new();
             for op in ops {
                 let state = states.entry(op.object()).or_insert_with(AppendLogModel::initial);
                 let (next, reply) = AppendLogModel::apply(state, &op);

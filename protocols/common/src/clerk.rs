@@ -11,13 +11,13 @@
 //! Linearizability at Large Scale and Low Latency*, SOSP 2015, do the same). A client that restarts
 //! goes on above all its earlier numbers.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::protocol::{NodeId, OperationOf, Protocol, ReplyOf};
 use rehearsal_sim::simulation::Digest;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::Span;
 
 use super::patience;
@@ -62,7 +62,7 @@ pub trait Errands: Protocol {
 pub struct Clerk<O> {
     next: u64,
     /// Without an answer, by number.
-    waiting: BTreeMap<u64, Errand<O>>,
+    waiting: SortedMap<u64, Errand<O>>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -75,7 +75,7 @@ struct Errand<O> {
 impl<O> Clerk<O> {
     /// Starts behind all numbers of former lives.
     pub fn boot<P: Protocol>(fx: &Effects<'_, P>) -> Clerk<O> {
-        Clerk { next: fx.incarnation() << 32, waiting: BTreeMap::new() }
+        Clerk { next: fx.incarnation() << 32, waiting: SortedMap::new() }
     }
 
     /// A number that no other request of this client has.
@@ -130,13 +130,13 @@ impl<O> Clerk<O> {
 /// What a server remembers of the requests it has done.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Sessions<R> {
-    of: BTreeMap<NodeId, Session<R>>,
+    of: SortedMap<NodeId, Session<R>>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Session<R> {
     below: u64,
-    replies: BTreeMap<u64, R>,
+    replies: SortedMap<u64, R>,
 }
 
 /// What a server knows about a request.
@@ -152,7 +152,7 @@ pub enum Known<R> {
 
 impl<R> Default for Sessions<R> {
     fn default() -> Sessions<R> {
-        Sessions { of: BTreeMap::new() }
+        Sessions { of: SortedMap::new() }
     }
 }
 
@@ -169,7 +169,7 @@ impl<R: Clone> Sessions<R> {
 
     /// A request is done. Forgets what its client does not need any more.
     pub fn remember(&mut self, client: NodeId, ticket: Ticket, reply: R) {
-        let new = || Session { below: 0, replies: BTreeMap::new() };
+        let new = || Session { below: 0, replies: SortedMap::new() };
         let session = self.of.entry(client).or_insert_with(new);
         session.below = session.below.max(ticket.below);
         session.replies.insert(ticket.number, reply);

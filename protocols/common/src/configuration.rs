@@ -8,6 +8,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedSet;
 
 use crate::digest;
 use crate::events::consensus::Voter;
@@ -27,7 +28,7 @@ impl PartialEq for Members {
 impl Members {
     /// The set of these nodes, whatever their order and however often they are named.
     pub fn of(nodes: impl IntoIterator<Item = NodeId>) -> Members {
-        let nodes: std::collections::BTreeSet<NodeId> = nodes.into_iter().collect();
+        let nodes: SortedSet<NodeId> = nodes.into_iter().collect();
         Members(nodes.into_iter().collect())
     }
 

@@ -1,9 +1,8 @@
 //! The state machine of the key-value service.
 
-use std::collections::BTreeMap;
-
 pub use rehearsal_sim::authoring::kv::{KeyValueModel, KeyValueService, Operation, Reply, Value};
 use rehearsal_sim::service::Sequential;
+use rehearsal_sim::sorted::SortedMap;
 
 use crate::digest;
 use crate::machine::Machine;
@@ -11,7 +10,7 @@ use crate::machine::Machine;
 /// The machine: one [`Value`] per key, each treated as the model says.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct KeyValue {
-    values: BTreeMap<u64, Value>,
+    values: SortedMap<u64, Value>,
 }
 
 impl Machine for KeyValue {
@@ -89,7 +88,7 @@ mod tests {
             ops in proptest::collection::vec(operations(), 0..40)
         ) {
             let mut machine = KeyValue::default();
-            let mut states = BTreeMap::new();
+            let mut states = SortedMap::new();
             for op in ops {
                 let state = states.entry(op.object()).or_insert_with(KeyValueModel::initial);
                 let (next, reply) = KeyValueModel::apply(state, &op);

@@ -1,10 +1,10 @@
 //! Sessions of clients, and the replica that knows them: an operation that is ordered twice is
 //! applied once (Ongaro's thesis, 6.3).
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 
 use crate::clerk::Known;
 use crate::digest;
@@ -83,7 +83,7 @@ pub struct Replica<M: Machine> {
     machine: M,
     /// The session table. One answer for each is enough: a session's next operation proves that the
     /// last answer arrived.
-    answers: BTreeMap<Session, Answer<M>>,
+    answers: SortedMap<Session, Answer<M>>,
 }
 
 /// The last answer of a session.
@@ -139,7 +139,7 @@ impl<M: Machine> Replica<M> {
     /// The same machine, of which no session is known: no server may take it for the replica.
     #[must_use]
     pub fn without_sessions(&self) -> Replica<M> {
-        Replica { machine: self.machine.clone(), answers: BTreeMap::new() }
+        Replica { machine: self.machine.clone(), answers: SortedMap::new() }
     }
 
     /// Bytes of a snapshot of it: the machine, and 32 for each session.

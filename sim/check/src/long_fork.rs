@@ -99,7 +99,7 @@ pub fn causal_reverse(history: &History<SetOp, SetReply>) -> Problems {
         .filter(|(_, call)| is_ok(call))
         .filter_map(|(element, call)| Some((call.ended?, *element)))
         .collect();
-    over.sort();
+    over.compact_sort();
     for read in &history.calls {
         let Outcome::Ok(SetReply::Elements(elements)) = &read.outcome else { continue };
         let called = |element: &u64| added.get(element).map(|call| (call.called, *element));

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use rehearsal_core::service::{Accepts, Sequential};
+use rehearsal_core::sort::CompactSort;
 
 use super::act::{Mirror, without_reply};
 
@@ -23,7 +24,7 @@ pub fn check_promises<M: Sequential>(states: &[M::State], operations: &[M::Opera
     let reached: Vec<M::State> =
         all.iter().flat_map(|s| operations.iter().map(move |o| M::apply(s, o).0)).collect();
     all.extend(reached);
-    all.sort();
+    all.compact_sort();
     all.dedup();
     for operation in operations {
         check_kinds::<M>(&all, operation);
@@ -58,7 +59,7 @@ fn check_accepts<M: Sequential>(states: &[M::State], operation: &M::Operation) {
         return;
     }
     let mut replies: Vec<M::Reply> = states.iter().map(|s| M::apply(s, operation).1).collect();
-    replies.sort();
+    replies.compact_sort();
     replies.dedup();
     for must in &replies {
         let accepts = M::accepts(operation, must);

@@ -10,4 +10,6 @@ pub mod quantity;
 pub mod service;
 #[doc(hidden)]
 pub mod sort;
+#[doc(hidden)]
+pub mod sorted;
 pub mod time;

@@ -2,9 +2,16 @@
 
 use std::cmp::Ordering;
 
-/// Equivalents of `sort_by` and `sort_by_key` that trade some speed for code size.
+/// Equivalents of `sort`, `sort_by` and `sort_by_key` that trade some speed for code size.
 pub trait CompactSort<T> {
     fn compact_sort_by(&mut self, compare: impl Fn(&T, &T) -> Ordering);
+
+    fn compact_sort(&mut self)
+    where
+        T: Ord,
+    {
+        self.compact_sort_by(T::cmp);
+    }
 
     fn compact_sort_by_key<K: Ord>(&mut self, key: impl Fn(&T) -> K) {
         self.compact_sort_by(|a, b| key(a).cmp(&key(b)));

@@ -4,7 +4,9 @@
 //! ends later, the row from which it was sent, set or begun. All of it is kept beside the run and
 //! only where it is traced.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
+
+use rehearsal_core::sorted::SortedMap;
 
 use super::network::Address;
 use crate::protocol::NodeId;
@@ -24,28 +26,28 @@ pub(crate) struct Causes {
     pub(super) latest: Option<RowId>,
     note: Option<RowId>,
     /// The copies under way, by their address: the row that sent or made each.
-    flights: BTreeMap<(u64, u64), RowId>,
+    flights: SortedMap<(u64, u64), RowId>,
     /// What sent the copy that died last.
     died: Option<RowId>,
     /// By their address, what sent the copies that were refused, until their senders hear of it.
-    refusals: BTreeMap<(u64, u64), RowId>,
+    refusals: SortedMap<(u64, u64), RowId>,
     /// The latest message that was sent: copies are made of it, even where it was lost.
     sent: Option<((u64, u64), RowId)>,
     /// The steps from which messages of nodes to themselves come, in the order they were sent.
     own: VecDeque<Option<RowId>>,
     /// By node, the steps that handed over each write that is not durable.
-    writes: BTreeMap<NodeId, VecDeque<Option<RowId>>>,
+    writes: SortedMap<NodeId, VecDeque<Option<RowId>>>,
     /// By node, its latest crash or the beginning of its latest pause.
-    harm: BTreeMap<NodeId, RowId>,
+    harm: SortedMap<NodeId, RowId>,
     /// By strike of a fault, before it begins the row that triggered it, later its first row.
-    strikes: BTreeMap<u32, RowId>,
+    strikes: SortedMap<u32, RowId>,
     /// The strike that begins.
     begins: Option<u32>,
     /// What the strike that begins was triggered by, or the beginning of the one that ends.
     because: Option<RowId>,
     is_end: bool,
     /// By user of a closed loop, the end of its latest operation.
-    users: BTreeMap<u32, RowId>,
+    users: SortedMap<u32, RowId>,
 }
 
 fn key(at: Address) -> (u64, u64) {

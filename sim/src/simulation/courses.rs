@@ -1,8 +1,9 @@
 //! What protocols tell of things that are no nodes, for pictures: operators of a job, checkpoints. It is kept
 //! only where somebody draws it.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+
+use rehearsal_core::sorted::{SortedMap, SortedSet};
 
 use super::slowest::Slowest;
 use crate::effects::Told;
@@ -25,11 +26,11 @@ pub(crate) struct Courses {
     courses: Vec<Course>,
     stages: Vec<StageChange>,
     /// Up to where things with numbers have been done, by what they are, whose, and their line.
-    reached: BTreeMap<(&'static str, Arc<str>, u64), u64>,
+    reached: SortedMap<(&'static str, Arc<str>, u64), u64>,
     /// Values by what they are and whose, in buckets.
     spreads: Vec<(&'static str, Arc<str>, Vec<Histogram>)>,
     /// Each gauge's current value and buckets.
-    levels: BTreeMap<GaugeKey, (u64, Vec<u64>)>,
+    levels: SortedMap<GaugeKey, (u64, Vec<u64>)>,
 }
 
 /// A gauge's name, whether it keeps minima, and its component.
@@ -47,7 +48,7 @@ fn samples(count: u64, min: u64, max: u64) -> impl Iterator<Item = (u64, u64)> {
 /// The `latency_ns` samples of a whole run, counted by their value to three significant digits.
 /// Unlike [`Courses`], they are kept in every run.
 #[derive(Debug, Default)]
-pub(crate) struct Latencies(BTreeMap<u64, u64>);
+pub(crate) struct Latencies(SortedMap<u64, u64>);
 
 impl Latencies {
     #[inline(never)]
@@ -174,7 +175,7 @@ impl Courses {
             let name = if is_min { &format!("{name}:min") } else { name };
             self.course(name, false).lanes.push((of.to_string(), buckets));
         }
-        let names: BTreeSet<&str> = self.spreads.iter().map(|(name, ..)| *name).collect();
+        let names: SortedSet<&str> = self.spreads.iter().map(|(name, ..)| *name).collect();
         for name in names {
             for (percentile, one_in) in PERCENTILES {
                 let its = self.spreads.iter().filter(|(known, ..)| *known == name);

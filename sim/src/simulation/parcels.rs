@@ -1,9 +1,8 @@
 //! Copies under way that more happens to than that they arrive: they wait for a wire or for a clog to
 //! end, go from place to place, or arrive corrupt. Plain networks have none.
 
-use std::collections::BTreeMap;
-
 use rehearsal_core::sort::CompactSort;
+use rehearsal_core::sorted::SortedMap;
 
 use super::engine::Engine;
 use super::event::Due;
@@ -63,7 +62,7 @@ pub(crate) struct Parcels {
     slots: Vec<Option<Parcel>>,
     free: Vec<u32>,
     /// Clogged messages by link and kind, which a fault treats alike. Each has its sequence number.
-    clogged: BTreeMap<(u64, usize), Vec<(u64, u32)>>,
+    clogged: SortedMap<(u64, usize), Vec<(u64, u32)>>,
     clogged_so_far: u64,
 }
 

@@ -3,8 +3,10 @@
 //! Two identities are asserted at the end of a run: Little's law, and that the cores' busy time
 //! equals the work they did.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
+
+use rehearsal_core::sorted::SortedMap;
 
 use super::queue::Handle;
 use super::station::Station;
@@ -19,7 +21,7 @@ use crate::time::{SimTime, Span};
 #[derive(Debug)]
 pub(crate) struct ProcessorModel {
     step: Option<Sampler>,
-    costs: BTreeMap<usize, Sampler>,
+    costs: SortedMap<usize, Sampler>,
     cores: usize,
     queue: Option<u32>,
     cold_start: Option<Sampler>,

@@ -1,7 +1,9 @@
 //! What a traced run keeps beside the run, as far as it depends on the protocol's types: from which
 //! steps timers were set, what nodes that stand still have yet to take, and what nodes last showed.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
+
+use rehearsal_core::sorted::SortedMap;
 
 use super::dense_map::DenseMap;
 use super::observed::Recorder;
@@ -16,7 +18,7 @@ pub(super) struct Traced<P: Protocol> {
     /// By node and timer, the step that set it last.
     armed: Vec<DenseMap<P::Timer, Option<u64>>>,
     /// By node, the rows of the inputs in its inbox.
-    inboxes: BTreeMap<NodeId, VecDeque<Option<u64>>>,
+    inboxes: SortedMap<NodeId, VecDeque<Option<u64>>>,
     /// By node, what it showed after its latest step.
     shown: Vec<Sketch>,
     /// To be written to, again and again.
@@ -29,7 +31,7 @@ impl<P: Protocol> Traced<P> {
     pub(super) fn new(nodes: usize) -> Traced<P> {
         Traced {
             armed: (0..nodes).map(|_| DenseMap::default()).collect(),
-            inboxes: BTreeMap::new(),
+            inboxes: SortedMap::new(),
             shown: vec![Sketch::default(); nodes],
             view: View::sketch(),
             recorder: None,

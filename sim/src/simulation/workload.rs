@@ -3,8 +3,10 @@
 //! The workload is not a node. It calls operations on client nodes and hears their replies; an
 //! open-loop operation counts from its arrival, whether or not its client can take it.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
+
+use rehearsal_core::sorted::SortedMap;
 
 use super::arrivals::{ArrivalLaws, Arrivals};
 use crate::history::{Call, CallId, History};
@@ -102,14 +104,14 @@ pub(crate) struct Book<S: Service> {
     writing: VecDeque<Writing>,
     /// How many calls there were.
     called: u64,
-    last_written: BTreeMap<u64, u64>,
+    last_written: SortedMap<u64, u64>,
     history: Option<History<S::Operation, S::Reply>>,
 }
 
 impl<S: Service> Book<S> {
     pub(crate) fn new(keep_history: bool) -> Book<S> {
         let history = keep_history.then(History::default);
-        Book { writing: VecDeque::new(), called: 0, last_written: BTreeMap::new(), history }
+        Book { writing: VecDeque::new(), called: 0, last_written: SortedMap::new(), history }
     }
 
     /// Notes every operation from now on.

@@ -6,6 +6,7 @@ use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 
 use rehearsal_scenarios::text;
+use rehearsal_sim::sort::CompactSort;
 
 use crate::cli::results::shown;
 use crate::cli::{Failure, say, stored};
@@ -113,7 +114,7 @@ fn walk(folder: &Path, is_inside_run: bool) -> io::Result<Vec<PathBuf>> {
     let history = HISTORIES.into_iter().find(has).filter(|_| is_run);
     let mut entries: Vec<PathBuf> =
         fs::read_dir(folder)?.map(|entry| Ok(entry?.path())).collect::<io::Result<_>>()?;
-    entries.sort();
+    entries.compact_sort();
     let mut files: Vec<PathBuf> = history.iter().map(|name| folder.join(name)).collect();
     for path in entries {
         if path.is_dir() {

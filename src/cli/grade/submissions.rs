@@ -5,6 +5,7 @@ use std::{fs, io};
 
 use rehearsal_scenarios::exercise::{self, Exercise};
 use rehearsal_scenarios::text;
+use rehearsal_sim::sort::CompactSort;
 use serde_json::{Map, Value};
 
 use crate::cli::overwrite::is_same_file;
@@ -146,7 +147,7 @@ fn entries(folder: &Path) -> io::Result<Vec<PathBuf>> {
             paths.push(folder.join(name));
         }
     }
-    paths.sort();
+    paths.compact_sort();
     Ok(paths)
 }
 

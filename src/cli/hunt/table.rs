@@ -6,6 +6,7 @@ use rehearsal_experiments::hunt::{Outcome, Row};
 use rehearsal_experiments::statistics::{Ratio, Share};
 use rehearsal_experiments::table;
 use rehearsal_sim::record::ViolationKind;
+use rehearsal_sim::sort::CompactSort;
 use serde::Serialize;
 
 use crate::cli::print;
@@ -37,7 +38,7 @@ fn caught(row: &Row, quote: &str) -> String {
     }
     let is_first = |name: &str| row.property.as_deref() == Some(name);
     let mut all: Vec<&(String, u64)> = row.caught_by.iter().collect();
-    all.sort_by_key(|(name, seeds)| (!is_first(name), std::cmp::Reverse(*seeds)));
+    all.compact_sort_by_key(|(name, seeds)| (!is_first(name), std::cmp::Reverse(*seeds)));
     let count = |seeds: u64| match all.len() {
         1 => String::new(),
         _ => format!(" {}", print::grouped(seeds)),

@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 
 use rehearsal_experiments::sweep::Summary;
 use rehearsal_sim::record::{Head, Judgement};
+use rehearsal_sim::sort::CompactSort;
 
 use crate::cli::junit::Found;
 pub(super) use crate::cli::junit::{Case, save};
@@ -44,7 +45,7 @@ pub(super) fn cases(
     let passed = Passed { first, end, not_passed };
     let mut cases: Vec<Case> = if summary.passed > 0 { passed.cases() } else { Vec::new() };
     cases.extend(told);
-    cases.sort_by_key(|case| case.seed);
+    cases.compact_sort_by_key(|case| case.seed);
     if let (Some(first), Some(last)) = (untold.first(), untold.last()) {
         let name = format!("{} more seeds, {first} to {last}", untold.len());
         let message = "these seeds also did not pass; see sweep.json".to_owned();

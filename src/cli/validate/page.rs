@@ -8,6 +8,7 @@ use rehearsal_experiments::validate::{Method, Row, Verdict, figure};
 use rehearsal_reports::agreement::{self, Agreement, Expected, Measured};
 use rehearsal_reports::distribution::{self, Distribution, Shares};
 use rehearsal_scenarios::validation::{Check, Formula, Plot};
+use rehearsal_sim::sort::CompactSort;
 
 use super::table;
 use crate::cli::print::grouped;
@@ -124,7 +125,7 @@ fn picture(check: &Check, verdict: &Verdict) -> Option<String> {
             None => lines.push(Expected { name, points: vec![point] }),
         }
     }
-    lines.iter_mut().for_each(|line| line.points.sort_by(|a, b| a.at.total_cmp(&b.at)));
+    lines.iter_mut().for_each(|line| line.points.compact_sort_by(|a, b| a.at.total_cmp(&b.at)));
     let measure = verdict.points.first()?.expects.first()?.name.clone();
     let (about, along) = (check.title.clone(), by.text().to_owned());
     agreement::draw(&Agreement { about, along, measure, lines })

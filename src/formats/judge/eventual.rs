@@ -3,12 +3,11 @@
 //! Each final read must equal the sum of the acknowledged adds and any subset of the indeterminate
 //! ones. Other reads may be stale.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use rehearsal_sim::check::model::{Counter, CounterOp, CounterReply};
 use rehearsal_sim::check::{Explanation, Verdict};
 use rehearsal_sim::history::Call;
 use rehearsal_sim::service::Outcome;
+use rehearsal_sim::sorted::{SortedMap, SortedSet};
 use rehearsal_sim::time::SimTime;
 
 use super::{Case, Finding};
@@ -37,14 +36,14 @@ impl Case<'_> {
     }
 
     /// The invocation times of the final reads. `history.txt` omits the `:final?` flag.
-    fn final_reads(&mut self) -> BTreeSet<SimTime> {
+    fn final_reads(&mut self) -> SortedSet<SimTime> {
         let operations = &self.recorded.operations;
         let mut finals: Vec<&Operation> = operations.iter().filter(|op| op.is_final()).collect();
         if finals.is_empty() {
             let note =
                 "no read is marked :final?, so each process's last read after all adds is used";
             self.notes.push(note.to_owned());
-            let (mut last_add, mut last) = (BTreeMap::new(), BTreeMap::new());
+            let (mut last_add, mut last) = (SortedMap::new(), SortedMap::new());
             for operation in operations {
                 last.insert((&operation.key, &operation.process), operation);
                 if !operation.is_read() {

@@ -1,6 +1,6 @@
 //! The model of a history that names none.
 
-use std::collections::BTreeSet;
+use rehearsal_sim::sorted::SortedSet;
 
 use super::super::source::{Source, shown};
 use super::super::write::NO_MODEL;
@@ -31,7 +31,7 @@ pub(super) fn model(source: &Source<'_>, recorded: &Recorded) -> Result<Model, R
         });
     }
     by_operations(recorded).ok_or_else(|| {
-        let names: BTreeSet<&str> =
+        let names: SortedSet<&str> =
             recorded.operations.iter().map(|operation| operation.f.as_str()).take(1000).collect();
         let names: Vec<String> = names.into_iter().take(6).map(shown).collect();
         let what = match names[..] {
@@ -44,7 +44,7 @@ pub(super) fn model(source: &Source<'_>, recorded: &Recorded) -> Result<Model, R
 
 fn by_operations(recorded: &Recorded) -> Option<Model> {
     let operations = &recorded.operations;
-    let names: BTreeSet<&str> = operations.iter().map(|operation| operation.f.as_str()).collect();
+    let names: SortedSet<&str> = operations.iter().map(|operation| operation.f.as_str()).collect();
     let has = |name: &str| names.contains(name);
     let only = |allowed: &[&str]| names.iter().all(|name| allowed.contains(name));
     if names.is_empty() {
@@ -105,7 +105,7 @@ fn counter_or_set(recorded: &Recorded) -> Model {
         _ => None,
     });
     let mut adds = recorded.operations.iter().filter(|op| !op.is_read());
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     let is_counter = match results.clone().find(|value| !value.is_nil()) {
         Some(value) => matches!(value, Value::Int(_)),
         None => results.next().is_none() || adds.any(|op| !seen.insert((&op.key, &op.argument))),

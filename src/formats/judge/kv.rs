@@ -4,11 +4,10 @@
 //! together from written ones in one way only, values are sequences of these, which are cheap to
 //! judge; where it is not, they are texts.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use rehearsal_protocols::parts::kv::{KeyValueModel, Operation as Kv, Reply, Value as Tokens};
 use rehearsal_sim::history::Call;
 use rehearsal_sim::service::Outcome;
+use rehearsal_sim::sorted::{SortedMap, SortedSet};
 
 use super::text::{TextModel, TextOp, TextReply};
 use super::{Case, Finding, in_order, outcome};
@@ -24,7 +23,7 @@ enum Asked<'o> {
 }
 
 /// What was written to a key, as texts.
-type Written = BTreeMap<Option<Value>, BTreeSet<String>>;
+type Written = SortedMap<Option<Value>, SortedSet<String>>;
 
 impl Case<'_> {
     pub(super) fn kv(&mut self) -> Result<Finding, ReadError> {
@@ -74,7 +73,7 @@ impl Case<'_> {
 
     /// Whether every text in the history is put together from written ones in one way at most.
     fn is_taken_apart(&self, written: &Written) -> Result<bool, ReadError> {
-        let none = BTreeSet::new();
+        let none = SortedSet::new();
         for operation in &self.recorded.operations {
             let parts = written.get(&operation.key).unwrap_or(&none);
             let is_one = |value: &Value| match value {
@@ -99,9 +98,9 @@ impl Case<'_> {
     /// Values as sequences of what was written.
     fn kv_tokens(&mut self, appends: bool, written: &Written) -> Result<Finding, ReadError> {
         let recorded = self.recorded;
-        let none = BTreeSet::new();
+        let none = SortedSet::new();
         // A list that was written whole is one value, not a sequence of appends.
-        let mut whole: BTreeSet<&Value> = self.question.initial.iter().collect();
+        let mut whole: SortedSet<&Value> = self.question.initial.iter().collect();
         for operation in &recorded.operations {
             if let Asked::Put(value) | Asked::Cas(_, value) = self.asked(operation)? {
                 whole.extend(value.items().map(|_| value));
@@ -149,7 +148,7 @@ impl Case<'_> {
         if let Some(value) = self.question.initial.clone().filter(|value| !is_empty(value)) {
             let token = self.names.number(&value);
             let keys = |kv: &Kv| rehearsal_sim::service::Operation::object(kv);
-            let keys: BTreeSet<u64> = calls.iter().map(|call| keys(&call.operation)).collect();
+            let keys: SortedSet<u64> = calls.iter().map(|call| keys(&call.operation)).collect();
             for key in keys {
                 let call = self.before(Kv::Put { key, token }, Reply::Done);
                 calls.push(call);
@@ -164,7 +163,7 @@ impl Case<'_> {
         !value.is_nil() || self.dialect != Dialect::Jepsen
     }
 
-    fn tokens(&mut self, value: &Value, appends: bool, parts: &BTreeSet<String>) -> Vec<u64> {
+    fn tokens(&mut self, value: &Value, appends: bool, parts: &SortedSet<String>) -> Vec<u64> {
         match value {
             Value::Nil => Vec::new(),
             Value::Text(text) if text.is_empty() => Vec::new(),
@@ -217,7 +216,7 @@ impl Case<'_> {
         }
         let first = self.question.initial.as_ref().filter(|value| !value.is_nil()).map(text);
         if let Some(first) = first {
-            let keys: BTreeSet<u64> = calls.iter().map(|call| call.operation.key()).collect();
+            let keys: SortedSet<u64> = calls.iter().map(|call| call.operation.key()).collect();
             for key in keys {
                 let put = TextOp::Put { key, text: first.clone() };
                 let call = self.before(put, TextReply::Done);
@@ -230,8 +229,8 @@ impl Case<'_> {
 }
 
 /// Takes a text apart into written ones. `None` if there is no way, an error if there are several.
-fn take_apart(text: &str, parts: &BTreeSet<String>) -> Result<Option<Vec<String>>, ()> {
-    let lengths: BTreeSet<usize> = parts.iter().map(String::len).filter(|len| *len > 0).collect();
+fn take_apart(text: &str, parts: &SortedSet<String>) -> Result<Option<Vec<String>>, ()> {
+    let lengths: SortedSet<usize> = parts.iter().map(String::len).filter(|len| *len > 0).collect();
     // How many ways lead to each byte, up to two, and the length of the last part.
     let mut ways = vec![(0_u8, 0_usize); text.len() + 1];
     ways[0].0 = 1;
@@ -270,7 +269,7 @@ mod tests {
 
     #[test]
     fn texts_are_taken_apart_where_there_is_one_way() {
-        let parts: BTreeSet<String> = ["x1y", "x12y", "ab", "a", "b"].map(str::to_owned).into();
+        let parts = SortedSet::from_iter(["x1y", "x12y", "ab", "a", "b"].map(str::to_owned));
         let apart = |text| take_apart(text, &parts);
         assert_eq!(apart("x12yx1y"), Ok(Some(vec!["x12y".to_owned(), "x1y".to_owned()])));
         assert_eq!(apart(""), Ok(Some(Vec::new())));

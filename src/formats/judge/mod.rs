@@ -21,13 +21,14 @@ pub(crate) use options::Extras;
 
 pub use rehearsal_sim::check::transactions::Level;
 use std::cell::Cell;
-use std::collections::BTreeMap;
 
 use rehearsal_sim::check::{
     Bar, Budget, Engine, Explanation, Verdict, decided_by, linearizable_by, sequential_with_setup,
 };
 use rehearsal_sim::history::{Call, CallId, History};
 use rehearsal_sim::service::{Outcome, Sequential};
+use rehearsal_sim::sort::CompactSort;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::SimTime;
 
 use self::names::Names;
@@ -387,7 +388,7 @@ fn surround<M: Sequential>(
     };
     let mut bars: Vec<Bar> = around.iter().rev().take(OTHERS).map(bar).collect();
     bars.push(Bar { is_blamed: true, ..alone.clone() });
-    bars.sort_by_cached_key(|bar| SimTime(bar.called_ns));
+    bars.compact_sort_by_key(|bar| SimTime(bar.called_ns));
     explanation.bars = bars;
 }
 
@@ -423,7 +424,7 @@ fn engines<M: Sequential>(
 
 /// Groups the indices of equal keys, in key order. Indices let all models share one map type.
 fn indices_by_key(keys: &[u64]) -> Vec<Vec<usize>> {
-    let mut groups: BTreeMap<u64, Vec<usize>> = BTreeMap::new();
+    let mut groups: SortedMap<u64, Vec<usize>> = SortedMap::new();
     for (at, key) in keys.iter().enumerate() {
         groups.entry(*key).or_default().push(at);
     }
@@ -433,7 +434,7 @@ fn indices_by_key(keys: &[u64]) -> Vec<Vec<usize>> {
 /// Numbers calls in the order of their times, which is the order they have in a history.
 fn in_order<O, R>(mut calls: Vec<Call<O, R>>) -> History<O, R> {
     // Sorts (time, index) pairs, so all models share one copy of the sort.
-    calls.sort_by_cached_key(|call| call.called);
+    calls.compact_sort_by_key(|call| call.called);
     for (number, call) in calls.iter_mut().enumerate() {
         call.id = CallId(number as u64);
     }

@@ -5,9 +5,9 @@
 //! told with the words of the file again.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 
 use rehearsal_sim::check::{Bar, Explanation, Verdict};
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::SimTime;
 
 use crate::formats::source::shown;
@@ -25,9 +25,9 @@ const MARK: u64 = 7_000;
 /// What stands for what.
 pub(super) struct Names {
     clock: Clock,
-    values: BTreeMap<Value, u64>,
+    values: SortedMap<Value, u64>,
     words: Vec<Value>,
-    clients: BTreeMap<Process, u32>,
+    clients: SortedMap<Process, u32>,
     processes: Vec<Process>,
     /// The time of every event, by its number.
     times: Vec<u64>,
@@ -43,9 +43,9 @@ impl Names {
     pub(super) fn new(recorded: &Recorded) -> Names {
         let mut names = Names {
             clock: recorded.clock,
-            values: BTreeMap::new(),
+            values: SortedMap::new(),
             words: Vec::new(),
-            clients: BTreeMap::new(),
+            clients: SortedMap::new(),
             processes: Vec::new(),
             times: Vec::new(),
             moments: Vec::new(),

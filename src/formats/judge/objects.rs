@@ -1,7 +1,5 @@
 //! Registers, queues, stacks, sets, counters and locks.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::check::model::{
     Counter, CounterOp, CounterReply, Keyed, Lock, LockOp, LockReply, Many, QueueOp, QueueReply,
     Register, RegisterOp, RegisterReply, Set, SetOp, SetReply,
@@ -9,6 +7,7 @@ use rehearsal_sim::check::model::{
 use rehearsal_sim::check::{ContainerOp, Guarantee, Touch, Verdict, WithPeek, sessions};
 use rehearsal_sim::history::Call;
 use rehearsal_sim::service::{Outcome, Sequential};
+use rehearsal_sim::sorted::SortedMap;
 
 use super::{Case, Finding, Meaning, in_order, is_timeout, outcome, says_mismatch};
 use crate::formats::{Ending, Operation, ReadError, Value};
@@ -149,7 +148,7 @@ impl Case<'_> {
     ) -> Result<Collected<M>, ReadError> {
         let recorded = self.recorded;
         let mut calls: Vec<Call<Keyed<M::Operation>, M::Reply>> = Vec::new();
-        let mut keys: BTreeMap<Option<&Value>, u64> = BTreeMap::new();
+        let mut keys: SortedMap<Option<&Value>, u64> = SortedMap::new();
         for operation in &recorded.operations {
             let Operation { key, argument, ending, .. } = operation;
             let Some(meaning) = meaning(self, operation, argument, ending)? else { continue };

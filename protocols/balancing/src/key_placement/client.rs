@@ -1,13 +1,12 @@
 //! A client: hears which caches there are, and computes where to ask.
 
-use std::collections::BTreeMap;
-
 use rehearsal_protocols_common::hashing::bounded::capacities;
 use rehearsal_protocols_common::hashing::{self, Placement as _};
 use rehearsal_protocols_common::patience::wait;
 use rehearsal_protocols_common::roles::Role;
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::view::View;
 
 use super::table::{Table, choose, hash};
@@ -23,7 +22,7 @@ pub struct Client {
     /// The requests under way to each cache.
     under_way: Vec<u64>,
     /// What was asked for and not answered yet, by number.
-    waiting: BTreeMap<u64, Waiting>,
+    waiting: SortedMap<u64, Waiting>,
     next: u64,
     /// The first key of the survey, and where its keys were at the last.
     first: u64,
@@ -50,7 +49,7 @@ impl Client {
             table: None,
             under_way: vec![0; servers.len()],
             servers,
-            waiting: BTreeMap::new(),
+            waiting: SortedMap::new(),
             next: fx.incarnation() << 32,
             first: fx.pick(1 << 62),
             places: Vec::new(),

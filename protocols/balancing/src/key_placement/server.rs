@@ -1,9 +1,8 @@
 //! A cache: has what was asked for since it started, and loads the rest.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use rehearsal_protocols_common::roles::Role;
 use rehearsal_sim::protocol::{NodeId, Survivor};
+use rehearsal_sim::sorted::{SortedMap, SortedSet};
 use rehearsal_sim::view::View;
 
 use super::service::stored;
@@ -14,9 +13,9 @@ use super::{Fx, Message, Timer};
 pub struct Server {
     /// Drawn at the first start and kept on disk, so that it has its old keys when it comes back.
     id: u32,
-    has: BTreeSet<u64>,
+    has: SortedSet<u64>,
     /// The keys whose values are being loaded, with who waits for them.
-    loading: BTreeMap<u64, Vec<(NodeId, u64)>>,
+    loading: SortedMap<u64, Vec<(NodeId, u64)>>,
 }
 
 impl Server {
@@ -32,7 +31,7 @@ impl Server {
             id
         });
         fx.arm_synced(Timer::Beat, rehearsal_sim::time::Span::ZERO);
-        Server { id, has: BTreeSet::new(), loading: BTreeMap::new() }
+        Server { id, has: SortedSet::new(), loading: SortedMap::new() }
     }
 
     /// Says to every client that it is there.

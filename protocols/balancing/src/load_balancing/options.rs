@@ -4,6 +4,7 @@ use rehearsal_protocols_common::hashing::haproxy::Function;
 use rehearsal_protocols_common::limits;
 use rehearsal_sim::extension::ConfigExtension;
 use rehearsal_sim::protocol::Remark;
+use rehearsal_sim::sorted::SortedSet;
 use rehearsal_sim::time::Span;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -106,7 +107,7 @@ impl Options {
                 error(key, format!("`{key}` must be greater than zero"), "use 1ms or more");
             }
         }
-        let mut seen = std::collections::BTreeSet::new();
+        let mut seen = SortedSet::new();
         if let Some(address) = self.addresses.iter().flatten().find(|one| !seen.insert(*one)) {
             let message = format!("the address {address:?} is listed twice");
             error("addresses", message, "give each backend its own address");

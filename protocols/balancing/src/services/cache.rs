@@ -1,8 +1,7 @@
 //! One replica's cache, with a TTL, LRU eviction and leases.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::mutant;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::LocalTime;
 
 use super::config::CacheConfig;
@@ -11,11 +10,11 @@ use super::{Bug, Fx, after, uniform};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Cache {
-    entries: BTreeMap<u64, Entry>,
+    entries: SortedMap<u64, Entry>,
     /// Keys by the sequence number of their last use.
-    recency: BTreeMap<u64, u64>,
+    recency: SortedMap<u64, u64>,
     /// For each key that is being fetched, the request that missed first. It holds the lease.
-    fetches: BTreeMap<u64, u64>,
+    fetches: SortedMap<u64, u64>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -4,10 +4,11 @@
 //! first request and for each retry or hedge. Attempts are never cancelled: those that are no longer
 //! needed still load the callee, and their outcomes still reach the breaker and the throttle.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::{Input, Kinds, NodeId};
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{LocalTime, Span};
 use rehearsal_sim::view::View;
 
@@ -41,7 +42,7 @@ struct FanOut {
     succeeded: Vec<NodeId>,
     failed: u32,
     /// The branch that has used each replica, if the call leaves some replicas out.
-    owners: BTreeMap<u32, u32>,
+    owners: SortedMap<u32, u32>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -1,10 +1,9 @@
 //! The guarantees of callers, stores and caches.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use rehearsal_sim::authoring::{Checked, Checks};
 use rehearsal_sim::holds;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::{SortedMap, SortedSet};
 use rehearsal_sim::time::LocalTime;
 
 use super::Services;
@@ -44,7 +43,7 @@ pub(super) fn register(checks: &mut Checks<Services>) {
 }
 
 /// An invariant's memory for each edge or key of each node.
-type PerNode<K, V> = BTreeMap<(NodeId, K), V>;
+type PerNode<K, V> = SortedMap<(NodeId, K), V>;
 
 fn retries_within_budget(
     counts: &mut PerNode<usize, (u64, u64)>,
@@ -101,7 +100,7 @@ fn open_breaker_blocks(
 
 fn quorum_is_distinct((): &mut (), node: NodeId, event: &Event) -> Checked {
     let Event::QuorumReached { replicas } = event else { return Checked::Skipped };
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     let is_distinct = replicas.iter().all(|replica| seen.insert(replica));
     holds!(is_distinct, "{node:?} counted a replica twice in the quorum {replicas:?}")
 }
@@ -118,9 +117,9 @@ fn no_lost_update(versions: &mut PerNode<u64, u64>, node: NodeId, event: &Event)
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
 struct Reads {
     /// The newest version that any client saw acknowledged, by key and store.
-    acknowledged: BTreeMap<(u64, NodeId), u64>,
+    acknowledged: SortedMap<(u64, NodeId), u64>,
     /// The acknowledged versions at the start of each pending read.
-    pending: BTreeMap<u64, Vec<(NodeId, u64)>>,
+    pending: SortedMap<u64, Vec<(NodeId, u64)>>,
 }
 
 fn uncached_reads_fresh(reads: &mut Reads, node: NodeId, event: &Event) -> Checked {

@@ -1,8 +1,7 @@
 //! One shard of a durable store, which keeps a version for each key.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::mutant;
+use rehearsal_sim::sorted::SortedMap;
 
 use super::message::{Event, Mode, Status, Value};
 use super::operation::{Kind, Operation};
@@ -16,13 +15,13 @@ const MIN_LOG: usize = 32;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Store {
-    versions: BTreeMap<u64, u64>,
+    versions: SortedMap<u64, u64>,
     log_length: usize,
 }
 
 impl Store {
     pub(super) fn new(log: Vec<Record>) -> Store {
-        let mut store = Store { versions: BTreeMap::new(), log_length: log.len() };
+        let mut store = Store { versions: SortedMap::new(), log_length: log.len() };
         store.versions.extend(log);
         store
     }

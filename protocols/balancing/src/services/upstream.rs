@@ -1,10 +1,10 @@
 //! One caller's state for one edge: whether an attempt may be sent, and to which replica.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::Span;
 
 use super::breaker::Breaker;
@@ -124,7 +124,7 @@ impl Upstream {
         &mut self,
         config: &Edge,
         key: u64,
-        used: &BTreeMap<u32, u32>,
+        used: &SortedMap<u32, u32>,
         fx: &mut Fx<'_>,
     ) -> Option<u32> {
         let excluded =

@@ -12,7 +12,7 @@ mod bugs;
 mod invariants;
 mod service;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use rehearsal_protocols_common::limits;
 use rehearsal_sim::assessment::Assessment;
@@ -24,6 +24,7 @@ use rehearsal_sim::protocol::{
 };
 use rehearsal_sim::service::Outcome;
 use rehearsal_sim::simulation::Digest;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{LocalTime, Span};
 use rehearsal_sim::view::View;
 use rehearsal_sim::{kinds, mutant};
@@ -49,7 +50,7 @@ pub struct Client {
     /// The next question's number.
     next: u64,
     /// When each question without an answer was asked, by the wall clock and by the monotonic one.
-    asked: BTreeMap<u64, Stamps>,
+    asked: SortedMap<u64, Stamps>,
     /// The last few estimates, the latest behind.
     samples: VecDeque<Sample>,
     /// What to add to the wall clock; `None` before the first answer.

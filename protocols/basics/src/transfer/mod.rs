@@ -27,7 +27,7 @@ mod invariants;
 mod service;
 mod ticks;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::history::CallId;
@@ -35,6 +35,7 @@ use rehearsal_sim::invariant::Invariant;
 use rehearsal_sim::protocol::{self, Boot, Input, NodeId, Probe, Protocol, RoleInfo, explorable};
 use rehearsal_sim::service::Outcome;
 use rehearsal_sim::simulation::Digest;
+use rehearsal_sim::sorted::SortedSet;
 use rehearsal_sim::time::LocalTime;
 use rehearsal_sim::view::View;
 use rehearsal_sim::{kinds, mutant};
@@ -74,7 +75,7 @@ pub struct Sending {
     /// The first packet that was never sent: after the receiver forgot, `next` begins anew.
     new: u32,
     /// The packets that were sent and not acknowledged.
-    flying: BTreeSet<u32>,
+    flying: SortedSet<u32>,
     /// The life of the receiver that acknowledged last.
     life: Option<u64>,
 }
@@ -262,7 +263,7 @@ impl Protocol for Transfer {
 
 impl Sending {
     fn new(call: CallId, to: NodeId, began: LocalTime) -> Sending {
-        Sending { call, to, began, next: 0, new: 0, flying: BTreeSet::new(), life: None }
+        Sending { call, to, began, next: 0, new: 0, flying: SortedSet::new(), life: None }
     }
 
     /// Sends as many packets as the window has room for.

@@ -1,12 +1,12 @@
 //! Which packets of a file have come.
 
-use std::collections::BTreeSet;
+use rehearsal_sim::sorted::SortedSet;
 
 /// A list of packets to be ticked off. What has come without a gap takes no room.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Ticks {
     below: u32,
-    beyond: BTreeSet<u32>,
+    beyond: SortedSet<u32>,
 }
 
 impl Ticks {

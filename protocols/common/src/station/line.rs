@@ -1,6 +1,8 @@
 //! Those who wait, in the order in which they are served.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
+
+use rehearsal_sim::sorted::SortedMap;
 
 use super::config::Discipline;
 
@@ -11,13 +13,13 @@ pub(super) struct Line<T> {
     /// The most urgent; everybody, where there are no classes.
     first: VecDeque<T>,
     /// The other classes. None of them is empty.
-    others: BTreeMap<u8, VecDeque<T>>,
+    others: SortedMap<u8, VecDeque<T>>,
     length: usize,
 }
 
 impl<T> Line<T> {
     pub(super) fn new(discipline: Discipline) -> Line<T> {
-        Line { discipline, first: VecDeque::new(), others: BTreeMap::new(), length: 0 }
+        Line { discipline, first: VecDeque::new(), others: SortedMap::new(), length: 0 }
     }
 
     pub(super) fn len(&self) -> usize {

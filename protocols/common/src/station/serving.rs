@@ -1,6 +1,6 @@
 //! Those in service, in the order in which they are done.
 
-use std::collections::BTreeMap;
+use rehearsal_sim::sorted::SortedMap;
 
 /// By the share at which a job is done, and then by the order in which they began.
 pub(super) type Turn = (u64, u64);
@@ -10,12 +10,12 @@ pub(super) type Turn = (u64, u64);
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Serving<T> {
     first: Option<(Turn, T)>,
-    others: BTreeMap<Turn, T>,
+    others: SortedMap<Turn, T>,
 }
 
 impl<T> Default for Serving<T> {
     fn default() -> Serving<T> {
-        Serving { first: None, others: BTreeMap::new() }
+        Serving { first: None, others: SortedMap::new() }
     }
 }
 

@@ -3,12 +3,12 @@
 //! TLA+: `ElectionSafety`; in Ongaro's `raft.tla` no two records of the history variable
 //! `elections` share a term. State: the leader of every term. Cost: one lookup an election.
 
-use std::collections::BTreeMap;
 use std::hash::Hasher;
 
 use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted, hashed};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 
 /// The property.
 pub const INVARIANT: Invariant<Event> = Invariant {
@@ -26,7 +26,7 @@ pub(crate) const FOR_BALLOTS: Invariant<Event> = Invariant {
 };
 
 fn monitor(cluster: &Cluster, period: &'static str) -> Box<dyn Monitor<Event>> {
-    let monitor = ElectionSafety { cluster: cluster.clone(), period, leaders: BTreeMap::new() };
+    let monitor = ElectionSafety { cluster: cluster.clone(), period, leaders: SortedMap::new() };
     counted("elections", |event| matches!(event, Event::BecameLeader { .. }), monitor)
 }
 
@@ -35,7 +35,7 @@ struct ElectionSafety {
     cluster: Cluster,
     /// The protocol's word for a term.
     period: &'static str,
-    leaders: BTreeMap<u64, NodeId>,
+    leaders: SortedMap<u64, NodeId>,
 }
 
 impl Monitor<Event> for ElectionSafety {

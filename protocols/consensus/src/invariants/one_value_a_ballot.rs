@@ -4,12 +4,12 @@
 //! A proposer that forgets a ballot in a crash uses it again. State: the value of each ballot and slot.
 //! Cost: one lookup an event.
 
-use std::collections::BTreeSet;
 use std::hash::Hasher;
 
 use rehearsal_protocols_common::ballot::Ballot;
 use rehearsal_protocols_common::events::consensus::{Event, value_name};
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted, hashed};
+use rehearsal_sim::sorted::SortedSet;
 
 use super::ballot_name;
 use super::table::Table;
@@ -42,7 +42,7 @@ impl Monitor<Event> for OneValueABallot {
     }
 
     fn hash_state(&self, hasher: &mut dyn Hasher) -> bool {
-        hashed(self.values.sorted(BTreeSet::from_iter), hasher)
+        hashed(self.values.sorted(SortedSet::from_iter), hasher)
     }
 
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {

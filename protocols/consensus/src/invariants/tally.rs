@@ -1,13 +1,13 @@
 //! A ghost that counts acceptances: it knows what is chosen from the moment at which it is, whoever may
 //! find out later.
 
-use std::collections::BTreeSet;
 use std::hash::{Hash, Hasher};
 
 use rehearsal_protocols_common::ballot::Ballot;
 use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_sim::invariant::{Ghost, Note};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedSet;
 
 use super::table::Table;
 
@@ -22,7 +22,7 @@ pub(super) struct Tally {
 /// Omits `news`, which the next event replaces, and the order of proposals.
 impl Hash for Tally {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        self.slots.sorted(|slot| (BTreeSet::from_iter(&slot.proposals), slot.chosen)).hash(hasher);
+        self.slots.sorted(|slot| (SortedSet::from_iter(&slot.proposals), slot.chosen)).hash(hasher);
     }
 }
 

@@ -78,6 +78,7 @@ use rehearsal_protocols_common::quorum;
 
 /// A node of a Multi-Paxos cluster, generic over the machine that is replicated.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[allow(clippy::large_enum_variant, reason = "released variants cannot be boxed")]
 pub enum MultiPaxos<M: Machine> {
     /// Proposes, accepts and learns.
     Server(Server<M>),

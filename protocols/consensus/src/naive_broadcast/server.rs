@@ -1,6 +1,5 @@
 //! A server: it broadcasts, counts and applies.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use rehearsal_protocols_common::clerk::{Known, Sessions, Ticket};
@@ -10,6 +9,7 @@ use rehearsal_protocols_common::kv::{KeyValue, Operation, Reply};
 use rehearsal_protocols_common::machine::Machine as _;
 use rehearsal_protocols_common::roles::Role;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::{SortedMap, SortedSet};
 use rehearsal_sim::view::View;
 
 use super::{Fx, Message};
@@ -47,7 +47,7 @@ pub struct Server {
     applied: u64,
     sessions: Sessions<Reply>,
     /// Who has heard of what this server proposed.
-    heard: BTreeMap<(NodeId, u64), (Command, BTreeSet<NodeId>)>,
+    heard: SortedMap<(NodeId, u64), (Command, SortedSet<NodeId>)>,
 }
 
 impl Server {
@@ -77,7 +77,7 @@ impl Server {
         match self.sessions.recall(command.client, command.ticket) {
             Known::New => {
                 fx.note(Event::Requested { value: command.digest() });
-                self.heard.entry(command.id()).or_insert((command, BTreeSet::new()));
+                self.heard.entry(command.id()).or_insert((command, SortedSet::new()));
                 for server in fx.all(Role::Server) {
                     fx.send(server, Message::Propose(command));
                 }

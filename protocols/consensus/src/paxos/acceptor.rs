@@ -3,13 +3,12 @@
 //! What it promises and accepts waits until it is on disk: a promise that a crash takes back is none. A
 //! refusal promises nothing, and leaves at once.
 
-use std::collections::BTreeMap;
-
 use rehearsal_protocols_common::acceptor::AcceptorState;
 use rehearsal_protocols_common::ballot::Ballot;
 use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::view::View;
 
 use super::{Bug, Fx, Message, Record, Role};
@@ -17,7 +16,7 @@ use super::{Bug, Fx, Message, Record, Role};
 /// An acceptor's state. Its promises and accepted values are persistent.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Acceptor {
-    decisions: BTreeMap<u64, Decision>,
+    decisions: SortedMap<u64, Decision>,
     /// The learners, looked up on first use.
     learners: Option<Vec<NodeId>>,
     /// The most recently used key, which the replay shows.

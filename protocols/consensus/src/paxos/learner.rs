@@ -3,26 +3,25 @@
 //! Messages get lost, so a learner that has heard of some acceptances and not of enough asks the
 //! acceptors. One that heard of none knows of nothing to ask for.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use rehearsal_protocols_common::ballot::Ballot;
 use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::{SortedMap, SortedSet};
 use rehearsal_sim::view::View;
 
 use super::{Bug, Fx, Message, Role, Timer};
 
 /// Who has accepted what, in which ballot.
-type Heard = BTreeMap<(Ballot, u64), BTreeSet<NodeId>>;
+type Heard = SortedMap<(Ballot, u64), SortedSet<NodeId>>;
 
 /// A learner's memory.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Learner {
     /// Of each key of which it does not know what was chosen.
-    heard: BTreeMap<u64, Heard>,
+    heard: SortedMap<u64, Heard>,
     /// What was chosen.
-    learned: BTreeMap<u64, u64>,
+    learned: SortedMap<u64, u64>,
     /// The number of acceptors, counted on first use.
     acceptors: Option<usize>,
 }
@@ -37,7 +36,7 @@ impl Learner {
         let is_first = heard.is_empty();
         heard.entry((ballot, value)).or_default().insert(from);
         let in_ballot = heard[&(ballot, value)].len();
-        let in_all = || heard.values().flatten().collect::<BTreeSet<_>>().len();
+        let in_all = || heard.values().flatten().collect::<SortedSet<_>>().len();
         let count = mutant!(fx, Bug::LearnerAddsUpBallots, in_ballot, in_all());
         let acceptors = *self.acceptors.get_or_insert_with(|| fx.all(Role::Acceptor).count());
         if count >= fx.config().quorums(acceptors).accept as usize {

@@ -9,13 +9,14 @@
 //! to all calls that wait: they were made before it was known. A read that finds no acceptance in a
 //! quorum may say that nothing was chosen when it was called; the reads behind it must ask again.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use rehearsal_protocols_common::ballot::Ballot;
 use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::{SortedMap, SortedSet};
 use rehearsal_sim::view::View;
 
 use super::{Bug, Fx, Message, Operation, Record, Reply, Role, Timer};
@@ -27,11 +28,11 @@ type Told = Option<(Ballot, u64)>;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Proposer {
     /// The highest round it used or heard of, by key. What it used is on disk.
-    rounds: BTreeMap<u64, u64>,
+    rounds: SortedMap<u64, u64>,
     /// The calls that wait, by key; none without one.
-    attempts: BTreeMap<u64, Attempt>,
+    attempts: SortedMap<u64, Attempt>,
     /// What it found out to be chosen. Nothing is decided by it, it only tells observers once.
-    decided: BTreeMap<u64, u64>,
+    decided: SortedMap<u64, u64>,
 }
 
 /// The calls about one key, and how far the ballot is that works on the first of them.
@@ -49,9 +50,9 @@ struct Attempt {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 enum Phase {
     /// Waits for promises; here are those that came.
-    Preparing(BTreeMap<NodeId, Told>),
+    Preparing(SortedMap<NodeId, Told>),
     /// Waits for acceptances of a value; here is who has accepted.
-    Accepting(u64, BTreeSet<NodeId>),
+    Accepting(u64, SortedSet<NodeId>),
     /// Was outbid, and waits.
     Waiting,
 }
@@ -95,7 +96,7 @@ impl Proposer {
         let record = Record::Tried { key, round: *round };
         mutant!(fx, Bug::ProposerReusesRound, fx.append(record), ());
         attempt.ballot = Ballot { round: *round, node: fx.me() };
-        attempt.phase = Phase::Preparing(BTreeMap::new());
+        attempt.phase = Phase::Preparing(SortedMap::new());
         fx.count("ballots", 1);
         for acceptor in fx.all(Role::Acceptor) {
             fx.send_synced(acceptor, Message::Prepare { key, ballot: attempt.ballot });
@@ -166,7 +167,7 @@ impl Proposer {
     fn ask(&mut self, key: u64, value: u64, fx: &mut Fx<'_>) {
         let Some(attempt) = self.attempts.get_mut(&key) else { return };
         let (ballot, quorum) = (attempt.ballot, fx.config().quorums(attempt.acceptors).accept);
-        attempt.phase = Phase::Accepting(value, BTreeSet::new());
+        attempt.phase = Phase::Accepting(value, SortedSet::new());
         fx.note(Event::Proposed { slot: key, ballot, value, quorum });
         for acceptor in fx.all(Role::Acceptor) {
             fx.send(acceptor, Message::Accept { key, ballot, value });

@@ -9,6 +9,7 @@ use rehearsal_sim::extension::Extension;
 use rehearsal_sim::protocol::{self, NodeId, Remark};
 use rehearsal_sim::random::Stream;
 use rehearsal_sim::skew::Drift;
+use rehearsal_sim::sort::CompactSort;
 use rehearsal_sim::time::{Span, SpanRange};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -429,7 +430,7 @@ impl Config {
         let voters = Members::of((0..first).map(NodeId));
         let mut plan = self.plan.clone();
         plan.extend(changes(dice, count, voters));
-        plan.sort_by_key(|step| step.at);
+        plan.compact_sort_by_key(|step| step.at);
         plan.dedup_by_key(|step| step.at);
         Config { initial_members: Some(first), plan, leader_stickiness: true, ..self }
     }

@@ -1,10 +1,9 @@
 //! The guarantees of the singleton and of message delivery.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use rehearsal_sim::authoring::{Checked, Checks};
 use rehearsal_sim::holds;
 use rehearsal_sim::protocol::{NodeId, Protocol};
+use rehearsal_sim::sorted::{SortedMap, SortedSet};
 
 use super::message::Envelope;
 use super::{Akka, Event};
@@ -29,7 +28,7 @@ pub(super) fn register(checks: &mut Checks<Akka>) {
         .events(
             "delivered_at_most_once",
             "no message is delivered to the actor twice",
-            |received: &mut BTreeSet<(NodeId, (u64, u64))>, note, _| {
+            |received: &mut SortedSet<(NodeId, (u64, u64))>, note, _| {
                 let Event::Received(Envelope { sender, id }) = *note.event else {
                     return Checked::Skipped;
                 };
@@ -45,7 +44,7 @@ pub(super) fn register(checks: &mut Checks<Akka>) {
         .events(
             "sender_order",
             "an actor receives the messages of one sender in the order in which they were sent",
-            |latest: &mut BTreeMap<(NodeId, NodeId), (u64, u64)>, note, _| {
+            |latest: &mut SortedMap<(NodeId, NodeId), (u64, u64)>, note, _| {
                 let Event::Received(Envelope { sender, id }) = *note.event else {
                     return Checked::Skipped;
                 };

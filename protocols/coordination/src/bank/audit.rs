@@ -1,33 +1,33 @@
 //! The auditor: collects until two collections in a row are the same and the bank was quiet.
 
-use std::collections::BTreeMap;
-
 use rehearsal_protocols_common::patience;
 use rehearsal_protocols_common::roles::Role;
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sort::CompactSort;
+use rehearsal_sim::sorted::SortedMap;
 
 use super::{Bug, Fx, Message, Reply, Sheet, Timer};
 
 /// A client's audits.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Auditor {
-    audits: BTreeMap<u64, Audit>,
+    audits: SortedMap<u64, Audit>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Audit {
     call: CallId,
     round: u64,
-    sheets: BTreeMap<NodeId, Sheet>,
+    sheets: SortedMap<NodeId, Sheet>,
     /// The whole collection before, if there is one.
-    before: Option<BTreeMap<NodeId, Sheet>>,
+    before: Option<SortedMap<NodeId, Sheet>>,
 }
 
 impl Auditor {
     pub(super) fn begin(&mut self, number: u64, call: CallId, fx: &mut Fx<'_>) {
-        let audit = Audit { call, round: 0, sheets: BTreeMap::new(), before: None };
+        let audit = Audit { call, round: 0, sheets: SortedMap::new(), before: None };
         self.audits.insert(number, audit);
         self.collect(number, fx);
     }
@@ -69,7 +69,7 @@ impl Auditor {
         if mutant!(fx, Bug::AuditReadsOnce, is_quiet && is_same, true) {
             let mut balances: Vec<(u64, u64)> =
                 audit.sheets.values().flat_map(|sheet| sheet.balances.iter().copied()).collect();
-            balances.sort();
+            balances.compact_sort();
             let balances = balances.into_iter().map(|(_, own)| own).collect();
             fx.disarm(Timer::CollectAgain(number));
             fx.reply(audit.call, Reply::Balances(balances));

@@ -1,10 +1,9 @@
 //! A branch: its accounts, and the money that has left them and may not have come.
 
-use std::collections::BTreeMap;
-
 use rehearsal_protocols_common::clerk::{Known, Sessions, Ticket};
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::view::View;
 
 use super::branch_of;
@@ -43,15 +42,15 @@ pub struct Payment {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Branch {
     /// What is in each account.
-    balances: BTreeMap<u64, u64>,
+    balances: SortedMap<u64, u64>,
     /// How many records there are.
     version: u64,
     /// The transfers under way, by the account that pays.
-    paying: BTreeMap<u64, Payment>,
+    paying: SortedMap<u64, Payment>,
     /// The number of each account's last transfer.
-    numbers: BTreeMap<u64, u64>,
+    numbers: SortedMap<u64, u64>,
     /// The number of the last transfer that came from each account.
-    taken: BTreeMap<u64, u64>,
+    taken: SortedMap<u64, u64>,
     sessions: Sessions<Reply>,
 }
 

@@ -1,11 +1,10 @@
 //! The guarantees of sessions, locks and discovery. The history checker covers the key-value store.
 
-use std::collections::BTreeMap;
-
 use rehearsal_protocols_common::events::consensus::Event::Restored;
 use rehearsal_sim::authoring::{Checked, Checks};
 use rehearsal_sim::holds;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{LocalTime, SimTime};
 
 use super::{Consul, Event};
@@ -17,7 +16,7 @@ pub(super) fn register(checks: &mut Checks<Consul>) {
         .events(
             "one_session_per_grant",
             "each grant of the lock is used by one session",
-            |holders: &mut BTreeMap<u64, u64>, note, _| {
+            |holders: &mut SortedMap<u64, u64>, note, _| {
                 let Event::LockAcquired(id, lock) = *note.event else { return Checked::Skipped };
                 let first = *holders.entry(lock.modify_index).or_insert(id);
                 holds!(first == id, "sessions {first} and {id} both hold lock index {}", lock.index)
@@ -64,7 +63,7 @@ fn register_timing(checks: &mut Checks<Consul>) {
         .events(
             "lock_delay_observed",
             "a leader admits no acquire within `lock_delay` of invalidating the holder's session",
-            |revoked: &mut BTreeMap<u64, u64>, note, cluster| {
+            |revoked: &mut SortedMap<u64, u64>, note, cluster| {
                 let server = note.node.0.into();
                 match (note.event, revoked.get(&server)) {
                     (Event::Raft(Restored { .. }), _) => _ = revoked.remove(&server),
@@ -88,7 +87,7 @@ fn register_timing(checks: &mut Checks<Consul>) {
         .events(
             "ttl_is_lower_bound",
             "a session does not expire within its TTL of a renewal by the current leader",
-            |(current, renewed): &mut (u64, BTreeMap<u64, u64>), note, cluster| {
+            |(current, renewed): &mut (u64, SortedMap<u64, u64>), note, cluster| {
                 match *note.event {
                     Event::LeaderEstablished { term } => *current = term.max(*current),
                     Event::SessionRenewed { id, term } if term == *current => {

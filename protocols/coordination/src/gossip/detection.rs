@@ -1,10 +1,9 @@
 //! Checks SWIM's suspicions, and compares every detector's output with the actual crashes.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Invariant, Monitor, Note};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{LocalTime, SimTime};
 
 use super::Event;
@@ -36,12 +35,12 @@ struct Node {
     is_up: bool,
     /// The time of the last boot or crash.
     since: SimTime,
-    opinions: BTreeMap<NodeId, Opinion>,
+    opinions: SortedMap<NodeId, Opinion>,
 }
 
 impl Node {
     fn new(since: SimTime) -> Node {
-        Node { is_up: true, since, opinions: BTreeMap::new() }
+        Node { is_up: true, since, opinions: SortedMap::new() }
     }
 }
 

@@ -6,14 +6,13 @@
 //!     '---- Refused -----'                  '--- Refused ---> unknown
 //! ```
 
-use std::collections::BTreeMap;
-
 use rehearsal_protocols_common::patience;
 use rehearsal_protocols_common::roles::home;
 use rehearsal_sim::check::model::{CounterOp, CounterReply, Keyed};
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::protocol::{Input, NodeId};
 use rehearsal_sim::service::Outcome;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::view::View;
 
 use super::{Event, Fx, Lock, Message, Role, Timer};
@@ -23,7 +22,7 @@ use super::{Event, Fx, Lock, Message, Role, Timer};
 pub struct Client {
     next: u64,
     /// What is under way, by number.
-    attempts: BTreeMap<u64, Attempt>,
+    attempts: SortedMap<u64, Attempt>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -47,7 +46,7 @@ enum Phase {
 
 impl Client {
     pub(super) fn boot(fx: &Fx<'_>) -> Client {
-        Client { next: fx.incarnation() << 32, attempts: BTreeMap::new() }
+        Client { next: fx.incarnation() << 32, attempts: SortedMap::new() }
     }
 
     pub(super) fn step(&mut self, input: &Input<Lock>, fx: &mut Fx<'_>) {

@@ -1,9 +1,8 @@
 //! A lock server: grants locks, and writes down each grant before it is heard of.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::LocalTime;
 use rehearsal_sim::view::View;
 
@@ -25,7 +24,7 @@ pub struct Server {
     /// The highest token that was ever granted.
     last_token: u64,
     /// The locks that are held, and until when.
-    held: BTreeMap<u64, (Grant, LocalTime)>,
+    held: SortedMap<u64, (Grant, LocalTime)>,
 }
 
 impl Server {

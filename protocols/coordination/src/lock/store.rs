@@ -1,9 +1,8 @@
 //! A store: cells that are written under locks, and guard themselves by tokens.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::view::View;
 
 use super::{Bug, Event, Fx, Message, Record};
@@ -21,7 +20,7 @@ pub struct Cell {
 /// A store.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Store {
-    cells: BTreeMap<u64, Cell>,
+    cells: SortedMap<u64, Cell>,
 }
 
 impl Store {

@@ -1,12 +1,12 @@
 //! Opens a transaction on the first coordinator that responds, and submits it until it has a result.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rehearsal_sim::check::transactions::Micro;
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::protocol::Input;
 use rehearsal_sim::service::Outcome;
+use rehearsal_sim::sorted::SortedMap;
 
 use super::message::{Decision, Event, Message, Timer};
 use super::service::{Request, Txn, TxnId};
@@ -20,7 +20,7 @@ enum Call {
 
 #[derive(Debug, Default)]
 pub(crate) struct Client {
-    calls: BTreeMap<TxnId, Call>,
+    calls: SortedMap<TxnId, Call>,
 }
 
 /// Whether an access is a read whose value was lost with the coordinator.

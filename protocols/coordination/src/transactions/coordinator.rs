@@ -4,13 +4,13 @@
 //! participants' pre-commit records. With presumed abort, the coordinator logs nothing before that
 //! point, and aborts are not acknowledged.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rehearsal_sim::authoring::{backoff, recover};
 use rehearsal_sim::check::transactions::Micro;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::{Input, NodeId, Standing, Survivor};
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{LocalTime, Span};
 use rehearsal_sim::view::View;
 
@@ -65,7 +65,7 @@ impl Active {
 
 #[derive(Debug, Default)]
 pub(crate) struct Coordinator {
-    active: BTreeMap<TxnId, Active>,
+    active: SortedMap<TxnId, Active>,
     /// By transaction, for retries and queries.
     results: Vec<Option<TxnResult>>,
     raft: Option<ReplicatedLog>,

@@ -1,10 +1,10 @@
 //! A participant's durable state: the result of replaying its log.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rehearsal_sim::check::transactions::Micro;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::LocalTime;
 
 use super::Fx;
@@ -24,8 +24,8 @@ pub(super) struct Prepared {
 
 #[derive(Debug, Default)]
 pub(super) struct Store {
-    lists: BTreeMap<u64, Vec<u64>>,
-    pub(super) prepared: BTreeMap<TxnId, Prepared>,
+    lists: SortedMap<u64, Vec<u64>>,
+    pub(super) prepared: SortedMap<TxnId, Prepared>,
     /// By transaction. A saga's step counts as committed until it is compensated.
     decisions: Vec<Option<Decision>>,
 }

@@ -1,10 +1,9 @@
 //! The guarantees of ZAB, of sessions and of the recipes.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::authoring::{Checked, Checks};
 use rehearsal_sim::holds;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 
 use super::message::{SessionId, Zxid};
 use super::{Event, ZooKeeper};
@@ -57,7 +56,7 @@ fn sessions(checks: &mut Checks<ZooKeeper>) {
         .events(
             "client_order",
             "a session's requests complete in order and never see an older state, on any server",
-            |latest: &mut BTreeMap<SessionId, (u64, Zxid)>, note, _| {
+            |latest: &mut SortedMap<SessionId, (u64, Zxid)>, note, _| {
                 let Event::Response { session, xid, zxid } = *note.event else {
                     return Checked::Skipped;
                 };

@@ -1,11 +1,11 @@
 //! The replicated state: sessions, a persistent znode per key, and the children of `/lock`.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use rehearsal_protocols_common::kv::{self, KeyValue};
 use rehearsal_protocols_common::machine::Machine;
 use rehearsal_sim::service::Operation;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::Span;
 
 use super::message::{Response, SessionId, Transaction, Update, Zxid};
@@ -43,11 +43,11 @@ pub(super) struct Tree {
     /// The last applied transaction.
     pub(super) zxid: Zxid,
     /// The open sessions and their timeouts.
-    pub(super) sessions: BTreeMap<SessionId, Span>,
+    pub(super) sessions: SortedMap<SessionId, Span>,
     pub(super) children: Vec<Child>,
     next_sequence: u64,
     data: KeyValue,
-    versions: BTreeMap<u64, u64>,
+    versions: SortedMap<u64, u64>,
 }
 
 impl Tree {

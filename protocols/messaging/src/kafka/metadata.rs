@@ -1,9 +1,9 @@
 //! Cluster metadata: the brokers, and each partition's replicas, leader and ISR.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 
 use super::config::Policy;
 use super::record::{OFFSETS, TRANSACTIONS};
@@ -14,7 +14,7 @@ use super::{Bug, Config, Fx, Role, TopicId, TopicPartition};
 pub(super) struct Metadata {
     pub(super) version: u64,
     pub(super) brokers: Vec<Registration>,
-    pub(super) partitions: BTreeMap<TopicPartition, PartitionState>,
+    pub(super) partitions: SortedMap<TopicPartition, PartitionState>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -48,7 +48,7 @@ impl Metadata {
     /// A run starts with registered brokers and existing topics, led by their preferred replicas.
     pub(super) fn initial(fx: &Fx<'_>) -> Metadata {
         let brokers = fx.all(Role::Broker).map(|_| Registration::default()).collect();
-        let mut metadata = Metadata { version: 1, brokers, partitions: BTreeMap::new() };
+        let mut metadata = Metadata { version: 1, brokers, partitions: SortedMap::new() };
         let config = fx.config();
         for topic in config.topics().map(|(id, _)| id).chain([OFFSETS, TRANSACTIONS]) {
             metadata.grow(topic, metadata.policy(topic, config).partitions, config);

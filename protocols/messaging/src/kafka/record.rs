@@ -1,9 +1,9 @@
 //! Records, and the batches in which they are sent and stored.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::LocalTime;
 
 use super::broker::{GroupSnapshot, Transaction};
@@ -19,7 +19,7 @@ pub(super) const TRANSACTIONS: TopicId = TopicId::MAX;
 pub(super) const BATCH_HEADER: u64 = 61;
 
 /// The next offset to read in each partition.
-pub type Offsets = BTreeMap<TopicPartition, u64>;
+pub type Offsets = SortedMap<TopicPartition, u64>;
 
 /// Identifies a partition.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]

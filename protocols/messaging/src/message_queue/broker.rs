@@ -1,11 +1,12 @@
 //! One shard of the queue. It logs every change and replies when the change is durable.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use rehearsal_sim::authoring::Rpc;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::{Input, NodeId};
+use rehearsal_sim::sorted::{SortedMap, SortedSet};
 use rehearsal_sim::view::View;
 
 use super::bugs::Bug;
@@ -22,11 +23,11 @@ pub(crate) enum Record {
 #[derive(Debug, Default)]
 pub(crate) struct Broker {
     /// Visible and hidden messages, each with its receive count.
-    messages: BTreeMap<u64, (Item, u32)>,
-    visible: BTreeSet<u64>,
-    dead_letters: BTreeSet<u64>,
+    messages: SortedMap<u64, (Item, u32)>,
+    visible: SortedSet<u64>,
+    dead_letters: SortedSet<u64>,
     /// Every ID that was stored, so that a retried `Send` adds nothing.
-    seen: BTreeSet<u64>,
+    seen: SortedSet<u64>,
     /// Consumers with an open long poll, oldest first.
     polls: VecDeque<NodeId>,
     lane: Arc<str>,
@@ -41,7 +42,7 @@ impl Broker {
         for id in broker.messages.keys().filter(|id| !broker.visible.contains(id)) {
             fx.arm(Timer::VisibilityTimeout(*id), fx.config().visibility_timeout);
         }
-        let ids = BTreeSet::from_iter(broker.messages.keys().chain(&broker.dead_letters).copied());
+        let ids = SortedSet::from_iter(broker.messages.keys().chain(&broker.dead_letters).copied());
         fx.note(Event::Recovered(ids));
         broker
     }

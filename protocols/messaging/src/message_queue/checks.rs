@@ -1,20 +1,19 @@
 //! The queue's guarantees, and the permitted anomalies that only a global observer can count.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use rehearsal_sim::authoring::{Checked, Checks};
 use rehearsal_sim::holds;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::{SortedMap, SortedSet};
 
 use super::{Event, MessageQueue};
 
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
 struct Delivery {
     /// Accepted messages that are not processed yet, with their brokers.
-    owed: BTreeMap<u64, NodeId>,
-    processed: BTreeSet<u64>,
+    owed: SortedMap<u64, NodeId>,
+    processed: SortedSet<u64>,
     /// The highest processed ID of each key.
-    newest: BTreeMap<u64, u64>,
+    newest: SortedMap<u64, u64>,
 }
 
 impl Delivery {
@@ -65,7 +64,7 @@ pub(super) fn register(checks: &mut Checks<MessageQueue>) {
         .events(
             "deletion_is_final",
             "a deleted or dead-lettered message is not delivered again",
-            |gone: &mut BTreeSet<u64>, note, _| match *note.event {
+            |gone: &mut SortedSet<u64>, note, _| match *note.event {
                 Event::Deleted(id) | Event::DeadLettered(id) => {
                     gone.insert(id);
                     Checked::Skipped
@@ -81,7 +80,7 @@ pub(super) fn register(checks: &mut Checks<MessageQueue>) {
         .events(
             "receive_limit",
             "a message is delivered at most `max_receive_count` times",
-            |counts: &mut BTreeMap<u64, u32>, note, cluster| {
+            |counts: &mut SortedMap<u64, u32>, note, cluster| {
                 let Event::Delivered(id) = *note.event else { return Checked::Skipped };
                 let count = *counts.entry(id).and_modify(|count| *count += 1).or_insert(1);
                 match cluster.config().max_receive_count {

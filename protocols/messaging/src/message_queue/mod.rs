@@ -10,14 +10,13 @@ mod config;
 mod consumer;
 mod service;
 
-use std::collections::BTreeSet;
-
 use rehearsal_protocols_common::disk::missing_server;
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::authoring::{Checks, Received, Requests, Retry, Rpc, recover};
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::protocol::{self, Boot, Input, NodeId, Protocol, Reach, RoleInfo};
+use rehearsal_sim::sorted::SortedSet;
 use rehearsal_sim::time::LocalTime;
 use rehearsal_sim::view::View;
 use rehearsal_sim::{declare, kinds, message};
@@ -90,7 +89,7 @@ pub(crate) enum Event {
     Deleted(u64),
     DeadLettered(u64),
     /// The messages that a broker found on disk, including dead letters.
-    Recovered(BTreeSet<u64>),
+    Recovered(SortedSet<u64>),
 }
 kinds!(Event { Accepted, Delivered, Processed, Removed, Deleted, DeadLettered, Recovered });
 

@@ -22,7 +22,7 @@
 mod bugs;
 mod invariants;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use rehearsal_sim::check::model::{Keyed, QueueOp, QueueReply};
 use rehearsal_sim::effects::Effects;
@@ -31,6 +31,7 @@ use rehearsal_sim::protocol::{
     self, Boot, Input, NodeId, Probe, Protocol, Reach, Standing, explorable,
 };
 use rehearsal_sim::simulation::Digest;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::Span;
 use rehearsal_sim::view::View;
 use rehearsal_sim::{kinds, mutant};
@@ -59,7 +60,7 @@ const _: () = explorable::<WorkQueue>();
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Broker {
     /// The queues, by key, the oldest element in front.
-    queues: BTreeMap<u64, VecDeque<u64>>,
+    queues: SortedMap<u64, VecDeque<u64>>,
     sessions: Sessions<QueueReply>,
 }
 

@@ -1,12 +1,11 @@
 //! The Kafka clients of one process.
 
-use std::collections::BTreeMap;
-
 use rehearsal_protocols_messaging::kafka::{
     self, ClientInput, Consumer, ConsumerConfig, Kafka, Offsets, Polled, Producer, ProducerEvent,
     ProducerId, TopicId, TopicPartition,
 };
 use rehearsal_sim::effects::Effects;
+use rehearsal_sim::sorted::SortedMap;
 
 use super::job::{Item, lineage};
 use super::{Event, Fx, Role};
@@ -48,8 +47,8 @@ pub(super) enum Status {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Clients {
     last_id: u32,
-    producers: BTreeMap<Writer, (Producer, Status)>,
-    consumers: BTreeMap<Reader, Consumer>,
+    producers: SortedMap<Writer, (Producer, Status)>,
+    consumers: SortedMap<Reader, Consumer>,
 }
 
 impl Clients {

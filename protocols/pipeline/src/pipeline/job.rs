@@ -3,7 +3,6 @@
 //! A result carries its *lineage*: the records that it includes for the first time. Only the
 //! accounting and the latency plot read it.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Deref;
 use std::sync::Arc;
@@ -13,6 +12,7 @@ use rehearsal_protocols_streaming::dataflow::graph::{Action, group_of, task_of};
 use rehearsal_protocols_streaming::dataflow::operator::{Out, State};
 use rehearsal_protocols_streaming::dataflow::record::Record;
 use rehearsal_protocols_streaming::windowing::EventTime;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{LocalTime, Span};
 
 use super::settings::Job;
@@ -139,7 +139,7 @@ impl Processor {
 pub(crate) struct Aggregator {
     pub(super) state: State,
     /// The lineage of each row's next result.
-    pub(super) unreported: BTreeMap<Row, Vec<u64>>,
+    pub(super) unreported: SortedMap<Row, Vec<u64>>,
 }
 
 impl fmt::Debug for Aggregator {
@@ -150,7 +150,7 @@ impl fmt::Debug for Aggregator {
 
 impl Aggregator {
     pub(super) fn new(fx: &Fx<'_>) -> Aggregator {
-        Aggregator { state: State::new(&fx.config().action), unreported: BTreeMap::new() }
+        Aggregator { state: State::new(&fx.config().action), unreported: SortedMap::new() }
     }
 
     pub(super) fn entries(&self) -> usize {

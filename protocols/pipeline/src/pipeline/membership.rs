@@ -1,8 +1,7 @@
 //! The coordinator's view of which workers are alive.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{LocalTime, Span};
 
 use super::{Fx, Message, Role};
@@ -12,7 +11,7 @@ pub(super) type Process = (NodeId, u64);
 
 /// Each live worker's incarnation and the time of its last heartbeat.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) struct Membership(BTreeMap<NodeId, (u64, LocalTime)>);
+pub(super) struct Membership(SortedMap<NodeId, (u64, LocalTime)>);
 
 impl Membership {
     /// Removes silent workers and requests heartbeats, five per timeout.

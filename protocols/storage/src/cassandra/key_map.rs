@@ -1,7 +1,8 @@
 //! A map from keys to values that iterates in insertion order.
 
-use std::collections::BTreeMap;
 use std::slice;
+
+use rehearsal_sim::sorted::SortedMap;
 
 use super::service::Key;
 
@@ -17,7 +18,7 @@ pub(super) struct KeyMap<V> {
 #[derive(Debug, Default)]
 struct Index {
     dense: Vec<Option<usize>>,
-    sparse: BTreeMap<u64, usize>,
+    sparse: SortedMap<u64, usize>,
 }
 
 impl Index {

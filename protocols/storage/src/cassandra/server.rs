@@ -1,11 +1,11 @@
 //! A server's state and its dispatch of inputs. Every server is a coordinator, and one that owns
 //! tokens is also a replica.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::{Input, NodeId};
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::Span;
 use rehearsal_sim::view::View;
 
@@ -29,7 +29,7 @@ pub(crate) struct Server {
     pub(super) storage: Storage,
     pub(super) hints: Hints,
     /// The requests that this server coordinates, by the ID of their current phase.
-    pub(super) requests: BTreeMap<u64, Box<Request>>,
+    pub(super) requests: SortedMap<u64, Box<Request>>,
     /// One bit per call, to discard duplicated queries.
     pub(super) seen_calls: Vec<u64>,
     pub(super) last_repair_peer: NodeId,
@@ -46,7 +46,7 @@ impl Server {
             membership: Membership::new(servers, fx),
             storage: Storage::new(TokenRing::new(servers, config)),
             hints: Hints::new(servers),
-            requests: BTreeMap::new(),
+            requests: SortedMap::new(),
             seen_calls: Vec::new(),
             last_repair_peer: fx.me(),
             last_id: fx.incarnation() << SEQUENCE_BITS,

@@ -4,14 +4,13 @@
 //! another in the chain has at least as much as that one, whatever crashes. What the next one says it
 //! has it will not forget; what it has not said is passed on again.
 
-use std::collections::BTreeMap;
-
 use rehearsal_protocols_common::clerk::{Known, Sessions, Ticket};
 use rehearsal_protocols_common::roles::Role;
 use rehearsal_sim::check::model::{CounterOp, CounterReply, Keyed};
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::service::Sequential as _;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::view::View;
 
 use super::{Bug, CounterModel, Event, Fx, Message, Timer};
@@ -36,7 +35,7 @@ pub struct Server {
     log: Vec<Entry>,
     /// So many of them the next server has on its disk.
     passed: u64,
-    counters: BTreeMap<u64, i64>,
+    counters: SortedMap<u64, i64>,
     sessions: Sessions<CounterReply>,
 }
 
@@ -48,7 +47,7 @@ impl Server {
             after: fx.all(Role::Server).find(|other| *other > me),
             log: Vec::new(),
             passed: 0,
-            counters: BTreeMap::new(),
+            counters: SortedMap::new(),
             sessions: Sessions::default(),
         };
         records.iter().for_each(|entry| server.apply(**entry));

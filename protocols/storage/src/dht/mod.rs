@@ -14,13 +14,13 @@ mod service;
 mod space;
 mod storage;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::authoring::Peer;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::protocol::{Boot, Input, NodeId, Probe, Protocol, Standing};
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::Span;
 use rehearsal_sim::view::View;
 use rehearsal_sim::{declare, kinds};
@@ -99,8 +99,8 @@ pub(crate) struct Dht {
     failed_joins: u32,
     refreshes: u32,
     requests: Requests,
-    lookups: BTreeMap<u64, Lookup>,
-    store: BTreeMap<u64, storage::Item>,
+    lookups: SortedMap<u64, Lookup>,
+    store: SortedMap<u64, storage::Item>,
     /// The target and path of the latest client lookup, for the replay.
     latest_lookup: Option<(Id, Vec<NodeId>)>,
     lane: Arc<str>,
@@ -170,8 +170,8 @@ impl Protocol for Dht {
             failed_joins: 0,
             refreshes: 0,
             requests: Requests::new(fx.incarnation()),
-            lookups: BTreeMap::new(),
-            store: BTreeMap::new(),
+            lookups: SortedMap::new(),
+            store: SortedMap::new(),
             latest_lookup: None,
             lane: "cluster".into(),
         };

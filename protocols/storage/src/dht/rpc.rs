@@ -1,10 +1,10 @@
 //! Messages, and requests that give up on a silent peer. Timeouts are a DHT's only failure detector.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use rehearsal_sim::kinds;
 use rehearsal_sim::protocol::{self, Kinds, NodeId};
+use rehearsal_sim::sorted::SortedMap;
 
 use super::space::Id;
 use super::{Fx, Timer};
@@ -104,12 +104,12 @@ struct Pending {
 #[derive(Debug)]
 pub(super) struct Requests {
     last_id: u64,
-    pending: BTreeMap<u64, Pending>,
+    pending: SortedMap<u64, Pending>,
 }
 
 impl Requests {
     pub(super) fn new(incarnation: u64) -> Requests {
-        Requests { last_id: incarnation << 32, pending: BTreeMap::new() }
+        Requests { last_id: incarnation << 32, pending: SortedMap::new() }
     }
 
     /// A number that is unique on this node, even across restarts.

@@ -1,10 +1,9 @@
 //! Compares what clients observed with the surviving database, to check it and to measure RPO and RTO.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::invariant::{Breach, Evidence, Invariant, Monitor, Note};
 use rehearsal_sim::metrics::Histogram;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{SimTime, Span};
 
 use super::database::Database;
@@ -67,7 +66,7 @@ impl Monitor<Event> for RecoveryPoint {
 #[derive(Default)]
 struct Losses {
     /// The start times of unacknowledged writes, in nanoseconds.
-    issued: BTreeMap<u64, u64>,
+    issued: SortedMap<u64, u64>,
     /// Each write's token and start time, and whether the recovery site acknowledged it.
     acknowledged: Vec<(u64, SimTime, bool)>,
     latencies: Histogram,

@@ -1,6 +1,5 @@
 //! A site: serves clients while it is active, and stores the mirror and the backups as a standby.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rehearsal_protocols_common::clerk::Known;
@@ -8,6 +7,7 @@ use rehearsal_protocols_common::kv::{KeyValue, Reply};
 use rehearsal_protocols_common::session::Request;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::{Input, NodeId};
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::Span;
 use rehearsal_sim::view::View;
 
@@ -39,7 +39,7 @@ pub(crate) struct Site {
     has_confirmation: bool,
     vault: Vault,
     /// Shipped entries that arrived out of order, by index.
-    early: BTreeMap<usize, Entry>,
+    early: SortedMap<usize, Entry>,
     lane: Arc<str>,
 }
 

@@ -1,11 +1,10 @@
 //! The guarantees of HDFS and MapReduce.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::authoring::{Checked, Checks, ClusterState};
 use rehearsal_sim::holds;
 use rehearsal_sim::invariant;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 
 use super::hdfs::namespace::Edit;
 use super::hdfs::placement::Layout;
@@ -47,7 +46,7 @@ fn edit_logs_agree(log: &mut Vec<Edit>, note: &Note<'_>, _: &Cluster<'_>) -> Che
 /// One block for each file, according to the committed edits.
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
 struct Files {
-    blocks: BTreeMap<u64, BlockId>,
+    blocks: SortedMap<u64, BlockId>,
     next_txid: usize,
     epoch: u64,
 }
@@ -78,7 +77,7 @@ fn single_writer(open: &mut Files, note: &Note<'_>, _: &Cluster<'_>) -> Checked 
 
 /// The second map has the file's last block at the start of each read.
 fn reads_are_current(
-    (closed, reads): &mut (Files, BTreeMap<u64, BlockId>),
+    (closed, reads): &mut (Files, SortedMap<u64, BlockId>),
     note: &Note<'_>,
     _: &Cluster<'_>,
 ) -> Checked {
@@ -201,7 +200,7 @@ fn acknowledged_data_kept(writes: &mut Writes, note: &Note<'_>, _: &Cluster<'_>)
 
 fn word_count((): &mut (), note: &Note<'_>, cluster: &Cluster<'_>) -> Checked {
     let Event::JobSucceeded(output) = note.event else { return Checked::Skipped };
-    let mut expected = BTreeMap::new();
+    let mut expected = SortedMap::new();
     for word in (0..cluster.config().input_blocks).flat_map(words::text).flat_map(|l| l.split(' '))
     {
         *expected.entry(word).or_insert(0_u64) += 1;

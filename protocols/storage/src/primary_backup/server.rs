@@ -1,12 +1,11 @@
 //! A server: primary or backup, as it believes.
 
-use std::collections::BTreeMap;
-
 use rehearsal_protocols_common::clerk::Known;
 use rehearsal_protocols_common::events::consensus::{Event, Voter};
 use rehearsal_protocols_common::kv::KeyValue;
 use rehearsal_protocols_common::session::{Replica, Request};
 use rehearsal_sim::protocol::{NodeId, Standing};
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::Span;
 use rehearsal_sim::view::View;
 
@@ -27,10 +26,10 @@ pub struct Server {
     /// How many takeovers there were, as far as it knows.
     view: u64,
     /// Copies that came before the ones in front of them.
-    early: BTreeMap<u64, Request<KeyValue>>,
+    early: SortedMap<u64, Request<KeyValue>>,
     /// Of each other server how much it has, as long as a primary waits for it, and for how many
     /// heartbeats it has said nothing new.
-    backups: BTreeMap<NodeId, (u64, u32)>,
+    backups: SortedMap<NodeId, (u64, u32)>,
     /// How many operations clients have been answered for.
     answered: u64,
 }
@@ -46,8 +45,8 @@ impl Server {
             primary: first,
             leads: false,
             view: 0,
-            early: BTreeMap::new(),
-            backups: BTreeMap::new(),
+            early: SortedMap::new(),
+            backups: SortedMap::new(),
             answered: 0,
         };
         records.iter().for_each(|request| server.apply((*request).clone(), fx));

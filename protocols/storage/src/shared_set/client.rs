@@ -1,12 +1,11 @@
 //! A client: two rounds for each operation, each with a majority.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use rehearsal_protocols_common::patience;
 use rehearsal_protocols_common::roles::Role;
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::{Input, NodeId};
+use rehearsal_sim::sorted::{SortedMap, SortedSet};
 
 use super::{Act, Bug, Cell, Fx, Message, Operation, Reply, Round, SharedSet, Stamp, Timer};
 
@@ -15,7 +14,7 @@ use super::{Act, Bug, Cell, Fx, Message, Operation, Reply, Round, SharedSet, Sta
 pub struct Client {
     next: u64,
     /// The operations that are under way, by number.
-    under_way: BTreeMap<u64, Errand>,
+    under_way: SortedMap<u64, Errand>,
 }
 
 /// An operation that is under way.
@@ -27,7 +26,7 @@ struct Errand {
     tries: u32,
     phase: Phase,
     /// Who has answered in this round.
-    heard: BTreeSet<NodeId>,
+    heard: SortedSet<NodeId>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -43,7 +42,7 @@ enum Phase {
 
 impl Client {
     pub(super) fn boot(fx: &Fx<'_>) -> Client {
-        Client { next: fx.incarnation() << 32, under_way: BTreeMap::new() }
+        Client { next: fx.incarnation() << 32, under_way: SortedMap::new() }
     }
 
     pub(super) fn waiting(&self) -> usize {
@@ -60,7 +59,7 @@ impl Client {
                     round: 0,
                     tries: 0,
                     phase: Phase::Asks { latest: Cell::default() },
-                    heard: BTreeSet::new(),
+                    heard: SortedSet::new(),
                 };
                 self.under_way.entry(self.next).or_insert(errand).ask(self.next, fx);
             }

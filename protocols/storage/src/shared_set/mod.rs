@@ -26,7 +26,6 @@ mod bugs;
 mod client;
 mod invariants;
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use rehearsal_sim::effects::Effects;
@@ -35,6 +34,7 @@ use rehearsal_sim::protocol::{
     self, Boot, Input, NodeId, Probe, Protocol, Reach, Standing, explorable,
 };
 use rehearsal_sim::simulation::Digest;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::view::View;
 use rehearsal_sim::{kinds, mutant};
 
@@ -88,7 +88,7 @@ impl fmt::Debug for Cell {
 /// Keeps elements.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Server {
-    cells: BTreeMap<u64, Cell>,
+    cells: SortedMap<u64, Cell>,
 }
 
 /// What nodes say to each other. A number names a client's operation, and a round which of its two.
@@ -180,7 +180,7 @@ impl Protocol for SharedSet {
             return SharedSet::Client(Client::boot(fx));
         }
         let Some(records) = disk::restore(boot.disk, fx) else { return SharedSet::Damaged };
-        let cells: BTreeMap<u64, Cell> = records.into_iter().copied().collect();
+        let cells: SortedMap<u64, Cell> = records.into_iter().copied().collect();
         for (element, cell) in &cells {
             fx.note(Event::Restored { element: *element, stamp: cell.stamp });
         }

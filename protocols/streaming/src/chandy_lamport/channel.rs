@@ -3,7 +3,9 @@
 //! Networks lose, double and reorder. So messages are numbered, the receiver puts aside what comes early and
 //! says how far it has heard everything, and the sender sends the rest again: TCP, without its speed.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
+
+use rehearsal_sim::sorted::SortedMap;
 
 use super::Message;
 
@@ -19,7 +21,7 @@ pub struct Channel {
     /// Up to which number everything has come.
     heard: u64,
     /// What came before its turn.
-    early: BTreeMap<u64, Message>,
+    early: SortedMap<u64, Message>,
 }
 
 impl Channel {

@@ -1,10 +1,9 @@
 //! A process: money comes and goes, and markers say what of it belongs to a snapshot.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::view::View;
 
 use super::channel::Channel;
@@ -17,14 +16,14 @@ pub struct Process {
     events: u64,
     balance: u64,
     /// Payments made so far, by whom they went to.
-    payments: BTreeMap<NodeId, u64>,
-    channels: BTreeMap<NodeId, Channel>,
+    payments: SortedMap<NodeId, u64>,
+    channels: SortedMap<NodeId, Channel>,
     /// Its parts of snapshots that are not over.
-    parts: BTreeMap<Cut, Part>,
+    parts: SortedMap<Cut, Part>,
     /// The newest snapshot that it took part in, by who began it.
-    newest: BTreeMap<NodeId, u64>,
+    newest: SortedMap<NodeId, u64>,
     /// The snapshots that it began and that are not complete, by number.
-    begun: BTreeMap<u64, Begun>,
+    begun: SortedMap<u64, Begun>,
 }
 
 /// What a process has recorded.
@@ -33,7 +32,7 @@ struct Part {
     /// Its balance, and what was under way on channels that are recorded.
     money: u64,
     /// The channels on which no marker has come, with the payments that have.
-    open: BTreeMap<NodeId, Vec<Money>>,
+    open: SortedMap<NodeId, Vec<Money>>,
 }
 
 /// A snapshot, for whoever began it.
@@ -42,7 +41,7 @@ struct Begun {
     /// Who asked for it; nobody any more after a crash.
     call: Option<CallId>,
     /// The money of each part.
-    reports: BTreeMap<NodeId, u64>,
+    reports: SortedMap<NodeId, u64>,
 }
 
 /// What a step comes to, held back until the step is written down.

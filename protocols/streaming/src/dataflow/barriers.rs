@@ -17,9 +17,8 @@
 //!               e f g h |  --+                     e f g h |  --+
 //! ```
 
-use std::collections::BTreeSet;
-
 use rehearsal_sim::mutant;
+use rehearsal_sim::sorted::SortedSet;
 use rehearsal_sim::time::{LocalTime, Span};
 
 use super::message::Snapshot;
@@ -34,7 +33,7 @@ use crate::windowing::EventTime;
 pub struct Barriers {
     /// The newest of which it heard a barrier, and on which inputs.
     newest: u64,
-    heard: BTreeSet<usize>,
+    heard: SortedSet<usize>,
     latest: Option<EventTime>,
     /// When it heard the first of them.
     since: LocalTime,

@@ -4,8 +4,9 @@
 //! does whoever sends to it: backpressure. Buffers are numbered, because networks lose, double and
 //! reorder them; what is not acknowledged in time is sent again, as TCP would.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::LocalTime;
 
 use super::record::{Barrier, Books, Born, Buffer, Mark, Record};
@@ -187,7 +188,7 @@ pub struct Incoming {
     /// What was on its way when the snapshot was taken that the task continues with.
     restored: VecDeque<Buffer>,
     /// Buffers that came before others that are still missing.
-    early: BTreeMap<u64, Buffer>,
+    early: SortedMap<u64, Buffer>,
     /// The first that is missing.
     next: u64,
     waiting: VecDeque<Buffer>,

@@ -1,11 +1,11 @@
 //! The coordinator: decides where tasks run, begins checkpoints, and starts again what has failed. What it must
 //! not forget is on its disk; all else it asks for.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::{NodeId, Standing};
+use rehearsal_sim::sorted::{SortedMap, SortedSet};
 use rehearsal_sim::time::{LocalTime, Span};
 
 use super::config::{Failover, Mode};
@@ -35,20 +35,20 @@ pub struct Coordinator {
     phase: Phase,
     regions: Vec<Region>,
     /// The workers that are there: the life each is in, and when it was heard last.
-    workers: BTreeMap<NodeId, (u64, LocalTime)>,
+    workers: SortedMap<NodeId, (u64, LocalTime)>,
     /// Checkpoints under way.
-    pending: BTreeMap<u64, Pending>,
+    pending: SortedMap<u64, Pending>,
     /// Whether a checkpoint is due and waits for one in progress.
     is_queued: bool,
     /// How many failed since the last that was complete.
     expired: u32,
     /// Sinks that have heard the end of their streams, and what they have committed.
-    ended: BTreeMap<usize, u64>,
+    ended: SortedMap<usize, u64>,
     /// The first checkpoint that was begun after that: it has everything in it.
     last: Option<u64>,
     restarts: Restarts,
     /// Up to where sources have read that wait for each other.
-    reached: BTreeMap<usize, EventTime>,
+    reached: SortedMap<usize, EventTime>,
     /// The number of its lease, where it is not the only coordinator.
     pub(super) lease: Option<u64>,
     /// A complete checkpoint of which the store may not know yet, and how long it took.
@@ -109,14 +109,14 @@ impl Coordinator {
             attempt: life << 32,
             phase: if has_failed { Phase::Failed { is_stored: true } } else { Phase::Running },
             regions: vec![Region::Gathering(fx.now()); regions],
-            workers: BTreeMap::new(),
-            pending: BTreeMap::new(),
+            workers: SortedMap::new(),
+            pending: SortedMap::new(),
             is_queued: false,
             expired: 0,
-            ended: BTreeMap::new(),
+            ended: SortedMap::new(),
             last: None,
             restarts: Restarts::new(fx.now()),
-            reached: BTreeMap::new(),
+            reached: SortedMap::new(),
             lease,
             writing: None,
         };
@@ -220,7 +220,7 @@ impl Coordinator {
     /// Gives the tasks of a region to the workers with the fewest, when there are enough slots.
     fn deploy(&mut self, region: usize, fx: &mut Fx<'_>) {
         let (graph, slots) = (self.graph(fx), fx.config().slots);
-        let mut free: BTreeMap<NodeId, u32> = self.workers.keys().map(|one| (*one, 0)).collect();
+        let mut free: SortedMap<NodeId, u32> = self.workers.keys().map(|one| (*one, 0)).collect();
         for of in self.regions.iter().filter_map(Region::deployment) {
             for worker in workers_of(graph, of) {
                 free.entry(worker).and_modify(|tasks| *tasks += 1);
@@ -316,7 +316,7 @@ impl Coordinator {
             }
             self.tell(region, fx);
         }
-        let workers: BTreeSet<NodeId> = self.all_workers(fx);
+        let workers: SortedSet<NodeId> = self.all_workers(fx);
         for pending in self.pending.values() {
             for worker in &workers {
                 fx.send(*worker, Message::Trigger(pending.cut.clone()));
@@ -335,7 +335,7 @@ impl Coordinator {
     }
 
     /// The workers that run something.
-    fn all_workers(&self, fx: &Fx<'_>) -> BTreeSet<NodeId> {
+    fn all_workers(&self, fx: &Fx<'_>) -> SortedSet<NodeId> {
         let deployments = self.regions.iter().filter_map(Region::deployment);
         deployments.flat_map(|of| workers_of(self.graph(fx), of)).collect()
     }
@@ -350,7 +350,7 @@ impl Coordinator {
         let graph = self.graph(fx);
         for region in (0..self.regions.len()).filter(|at| is_full || regions.contains(at)) {
             if let Some(of) = self.regions[region].deployment() {
-                let workers: BTreeSet<NodeId> = workers_of(graph, of).collect();
+                let workers: SortedSet<NodeId> = workers_of(graph, of).collect();
                 workers.iter().for_each(|worker| fx.send(*worker, Message::Cancel(of.attempt)));
             }
             self.regions[region] = Region::Backing;

@@ -1,8 +1,7 @@
 //! Two operators that wait until the stream is complete, and so give the same results in whatever order records
 //! come: a join with a table as it was when a record happened, and sums that a timer ends.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use rehearsal_sim::sorted::{SortedMap, SortedSet};
 use rehearsal_sim::time::Span;
 
 use super::record::{Record, print_of};
@@ -11,9 +10,9 @@ use crate::windowing::EventTime;
 /// What keys are worth, and since when: Flink's *temporal* table.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Table {
-    worth: BTreeMap<(u64, EventTime), i64>,
+    worth: SortedMap<(u64, EventTime), i64>,
     /// Records whose time is not complete, with how many are equal.
-    waiting: BTreeMap<(EventTime, u64, i64), u32>,
+    waiting: SortedMap<(EventTime, u64, i64), u32>,
     pub(super) watermark: EventTime,
     /// Whether something came when its time was thought to be complete.
     pub(super) is_late: bool,
@@ -21,7 +20,7 @@ pub struct Table {
 
 impl Default for Table {
     fn default() -> Table {
-        let (worth, waiting) = (BTreeMap::new(), BTreeMap::new());
+        let (worth, waiting) = (SortedMap::new(), SortedMap::new());
         Table { worth, waiting, watermark: EventTime::MIN, is_late: false }
     }
 }
@@ -91,10 +90,10 @@ impl Table {
 /// in which they happened, once that is known.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Silences {
-    waiting: BTreeMap<(EventTime, u64), i64>,
+    waiting: SortedMap<(EventTime, u64), i64>,
     /// By key: the sum, and the last record.
-    sums: BTreeMap<u64, (i64, EventTime)>,
-    timers: BTreeSet<(EventTime, u64)>,
+    sums: SortedMap<u64, (i64, EventTime)>,
+    timers: SortedSet<(EventTime, u64)>,
     pub(super) watermark: EventTime,
     /// The worth of what was too late.
     pub(super) lost: i64,
@@ -102,8 +101,8 @@ pub struct Silences {
 
 impl Default for Silences {
     fn default() -> Silences {
-        let (waiting, sums) = (BTreeMap::new(), BTreeMap::new());
-        Silences { waiting, sums, timers: BTreeSet::new(), watermark: EventTime::MIN, lost: 0 }
+        let (waiting, sums) = (SortedMap::new(), SortedMap::new());
+        Silences { waiting, sums, timers: SortedSet::new(), watermark: EventTime::MIN, lost: 0 }
     }
 }
 

@@ -1,10 +1,10 @@
 //! The world outside: where results go, and from where nobody can take them back.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{LocalTime, Span};
 
 use super::channel::Incoming;
@@ -19,11 +19,11 @@ use crate::windowing::EventTime;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Outlet {
     /// By the shape of the job and the channel of each sink.
-    pipes: BTreeMap<(u32, u32), Pipe>,
+    pipes: SortedMap<(u32, u32), Pipe>,
     /// What everybody can see, by sink.
-    pub(super) tables: BTreeMap<usize, Table>,
+    pub(super) tables: SortedMap<usize, Table>,
     /// Results that sinks without transactions have to give again, by sink.
-    pub(super) again: BTreeMap<usize, u64>,
+    pub(super) again: SortedMap<usize, u64>,
     is_judged: bool,
     /// Records on its disk since that was written anew.
     written: u32,
@@ -43,10 +43,10 @@ struct Pipe {
     open: Vec<Buffer>,
     since: LocalTime,
     /// Of transactions that end with a checkpoint that may not be complete, and since when they were open.
-    prepared: BTreeMap<u64, (LocalTime, Vec<Buffer>)>,
+    prepared: SortedMap<u64, (LocalTime, Vec<Buffer>)>,
     /// Without transactions: how many results have come, and how many had before a checkpoint.
     given: u64,
-    barriers: BTreeMap<u64, u64>,
+    barriers: SortedMap<u64, u64>,
     /// Whether the stream is over, and what was too late on the way here.
     ended: Option<i64>,
 }

@@ -1,7 +1,6 @@
 //! What the replay shows of a worker's tasks: their progress and their edges in the job graph.
 
-use std::collections::BTreeMap;
-
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::view::{Edge, Queue, View};
 
 use super::graph::Graph;
@@ -91,7 +90,7 @@ pub(super) fn show<'a>(tasks: impl Iterator<Item = &'a Task> + Clone, view: &mut
     if all.clone().nth(MOST_EDGES).is_none() {
         return view.edges("edges", all);
     }
-    let mut merged = BTreeMap::<(&str, &str), Edge<'_>>::new();
+    let mut merged = SortedMap::<(&str, &str), Edge<'_>>::new();
     let operator = |name: &'a str| name.split_once('.').map_or(name, |(operator, _)| operator);
     for edge in all {
         let (from, to) = (operator(edge.from), operator(edge.to));

@@ -1,9 +1,9 @@
 //! What a coordinator knows of the parts of its job, and of checkpoints under way.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedSet;
 use rehearsal_sim::time::LocalTime;
 
 use super::graph::Graph;
@@ -15,7 +15,7 @@ pub(super) enum Region {
     /// Waits for workers.
     Gathering(LocalTime),
     /// Waits until the tasks are there, and then until they have begun.
-    Deploying { of: Arc<Deployment>, is_going: bool, waiting: BTreeSet<NodeId> },
+    Deploying { of: Arc<Deployment>, is_going: bool, waiting: SortedSet<NodeId> },
     /// Runs.
     Running(Arc<Deployment>),
     /// Waits before it starts again.
@@ -37,7 +37,7 @@ pub(super) struct Pending {
     pub(super) cut: Cut,
     pub(super) since: LocalTime,
     /// Tasks that have not saved their part.
-    pub(super) missing: BTreeSet<usize>,
+    pub(super) missing: SortedSet<usize>,
 }
 
 /// Who does the work of a region's tasks.

@@ -1,8 +1,9 @@
 //! How tasks come back: with their own snapshot, or, after a savepoint, with their share of those of all tasks that
 //! did the same before.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
+
+use rehearsal_sim::sorted::SortedMap;
 
 use super::graph::{Action, group_of, task_of};
 use super::message::{Deployment, Message, Snapshot};
@@ -16,7 +17,7 @@ pub struct Restore {
     pub(super) of: Arc<Deployment>,
     checkpoint: u64,
     /// By the task that they were taken of.
-    snapshots: BTreeMap<usize, Option<Arc<Snapshot>>>,
+    snapshots: SortedMap<usize, Option<Arc<Snapshot>>>,
 }
 
 impl Worker {
@@ -121,9 +122,9 @@ fn needed(
     of: &Deployment,
     savepoints: usize,
     fx: &Fx<'_>,
-) -> BTreeMap<usize, Option<Arc<Snapshot>>> {
+) -> SortedMap<usize, Option<Arc<Snapshot>>> {
     if savepoints == of.savepoints {
-        return [(id, None)].into();
+        return SortedMap::from_iter([(id, None)]);
     }
     let operator = fx.config().graph(of.savepoints).tasks[id].operator;
     fx.config().graph(savepoints).parts(operator).map(|task| (task, None)).collect()

@@ -4,6 +4,7 @@
 //! it is there a worker tells by its monotonic clock. A wall clock would do as well until it is set back.
 
 use rehearsal_sim::random::scale;
+use rehearsal_sim::sort::CompactSort;
 use rehearsal_sim::time::{LocalTime, Span};
 
 use super::graph::{Action, Log, spread};
@@ -101,7 +102,7 @@ impl Task {
                 parts.push(Reading { partition, next: 0, latest: Disorder::default() });
             }
         }
-        parts.sort_by_key(|part| part.partition);
+        parts.compact_sort_by_key(|part| part.partition);
         self.clerk.heard = vec![fx.now(); parts.len()];
     }
 

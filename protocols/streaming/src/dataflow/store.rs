@@ -1,9 +1,9 @@
 //! A store: keeps snapshots on its disk, outside of the workers that may fail.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 
 use super::contender::Lease;
 use super::message::{Done, Message, Put, Snapshot};
@@ -13,7 +13,7 @@ use super::{Fx, Kept};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Store {
     /// By checkpoint and task; always the whole.
-    snapshots: BTreeMap<(u64, usize), Arc<Snapshot>>,
+    snapshots: SortedMap<(u64, usize), Arc<Snapshot>>,
     /// Of several coordinators, who leads.
     lease: Lease,
 }

@@ -1,10 +1,10 @@
 //! A task: records and marks in, records and marks out. Its part in checkpoints is in [`super::barriers`], how
 //! logs are read in [`super::source`].
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rehearsal_sim::mutant;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{LocalTime, Span};
 
 use super::barriers::Barriers;
@@ -41,7 +41,7 @@ pub struct Task {
     began_at: EventTime,
     pub(super) barriers: Barriers,
     /// Inputs that have ended, and what was too late on the way here.
-    pub(super) ended: BTreeMap<usize, i64>,
+    pub(super) ended: SortedMap<usize, i64>,
     pub(super) busy: Option<Busy>,
     /// Whether the timer for buffers that are not full is set.
     pub(super) is_flushing: bool,
@@ -95,7 +95,7 @@ impl Task {
             passed: EventTime::MIN,
             began_at: snapshot.watermark,
             barriers: Barriers::default(),
-            ended: BTreeMap::new(),
+            ended: SortedMap::new(),
             busy: None,
             is_flushing: false,
             is_going: false,

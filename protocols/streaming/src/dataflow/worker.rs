@@ -1,10 +1,10 @@
 //! A worker: a process with slots, in which tasks run.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::{NodeId, Standing};
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{LocalTime, Span};
 
 use super::barriers::Taken;
@@ -20,21 +20,21 @@ use crate::windowing::EventTime;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Worker {
     /// What it was told last to run, by region.
-    pub(super) deployments: BTreeMap<usize, Arc<Deployment>>,
-    pub(super) tasks: BTreeMap<usize, Task>,
+    pub(super) deployments: SortedMap<usize, Arc<Deployment>>,
+    pub(super) tasks: SortedMap<usize, Task>,
     /// Tasks whose snapshots have been asked for.
-    pub(super) fetching: BTreeMap<usize, Restore>,
+    pub(super) fetching: SortedMap<usize, Restore>,
     /// Snapshots that the coordinator may not know of, by checkpoint and task.
-    snapshots: BTreeMap<(u64, usize), Held>,
+    snapshots: SortedMap<(u64, usize), Held>,
     /// The newest snapshot of each task that the store has.
-    bases: BTreeMap<usize, (u64, Arc<Snapshot>)>,
+    bases: SortedMap<usize, (u64, Arc<Snapshot>)>,
     /// Snapshots of sinks, by task and checkpoint, that the world outside has to have heard first: what a sink
     /// forgets with its checkpoint must be safe there.
-    unflushed: BTreeMap<(usize, u64), Taken>,
+    unflushed: SortedMap<(usize, u64), Taken>,
     /// The newest checkpoint that it knows to be complete.
     complete: u64,
     /// How complete streams were in the attempt before. Nothing may depend on it.
-    pub(super) former: BTreeMap<usize, EventTime>,
+    pub(super) former: SortedMap<usize, EventTime>,
 }
 
 /// A snapshot on its way to the store, or there.

@@ -1,10 +1,10 @@
 //! The operator: records and watermarks in, results out.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 use std::hash::Hash;
 use std::ops::Bound;
 
+use rehearsal_sim::sorted::{SortedMap, SortedSet};
 use rehearsal_sim::time::{LocalTime, Span};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -78,11 +78,11 @@ impl Rules {
 /// The state of a windowed operator: what its windows hold, by window and key.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Windowing<K, F: Fold> {
-    panes: BTreeMap<Window, BTreeMap<K, Pane<F::State>>>,
+    panes: SortedMap<Window, SortedMap<K, Pane<F::State>>>,
     /// The windows of each key, where they can grow together.
-    sessions: BTreeMap<K, BTreeSet<Window>>,
+    sessions: SortedMap<K, SortedSet<Window>>,
     /// When early results are due, by the worker's clock; or all of them, where it closes windows.
-    due: BTreeSet<(LocalTime, Window, K)>,
+    due: SortedSet<(LocalTime, Window, K)>,
     watermark: EventTime,
     /// How often a record was too late for one of its windows.
     missed: u64,
@@ -91,9 +91,9 @@ pub struct Windowing<K, F: Fold> {
 impl<K, F: Fold> Default for Windowing<K, F> {
     fn default() -> Windowing<K, F> {
         Windowing {
-            panes: BTreeMap::new(),
-            sessions: BTreeMap::new(),
-            due: BTreeSet::new(),
+            panes: SortedMap::new(),
+            sessions: SortedMap::new(),
+            due: SortedSet::new(),
             watermark: EventTime::MIN,
             missed: 0,
         }
@@ -347,7 +347,7 @@ impl<K: Clone + Debug + Ord + Hash, F: Fold> Windowing<K, F> {
     /// How many results are still to come or to be corrected: pairs of a key and a window.
     #[must_use]
     pub fn len(&self) -> usize {
-        self.panes.values().map(BTreeMap::len).sum()
+        self.panes.values().map(SortedMap::len).sum()
     }
 
     /// Whether nothing is held.

@@ -14,6 +14,8 @@
 
 use std::collections::BTreeMap;
 
+use rehearsal_core::sort::CompactSort;
+
 use super::Decision;
 use super::deeds::{Deed, Deeds, NEVER, Span};
 use super::stack::have_gaps;
@@ -81,7 +83,7 @@ impl Ledger {
 
     /// Whether tenures exclude each other, and every refusal has a reason.
     fn fits(&mut self, len: u32) -> bool {
-        self.tenures.sort_by_key(|tenure| tenure.acquire.end);
+        self.tenures.compact_sort_by_key(|tenure| tenure.acquire.end);
         let tenures = &self.tenures;
         if tenures.windows(2).any(|pair| pair[0].release.call > pair[1].acquire.end) {
             return false;

@@ -1,5 +1,6 @@
 //! Session order and real-time order.
 
+use rehearsal_core::sort::CompactSort;
 use rehearsal_core::time::SimTime;
 
 use super::book::{Book, Fate, NONE};
@@ -17,7 +18,7 @@ pub(super) fn add(book: &Book, txns: &[u32], sketch: &mut Sketch) {
 /// another of its process was still open does not come after it.
 fn processes(book: &Book, txns: &[u32], sketch: &mut Sketch) {
     let mut by_client = txns.to_vec();
-    by_client.sort_by_key(|&txn| (book.call(txn).client, txn));
+    by_client.compact_sort_by_key(|&txn| (book.call(txn).client, txn));
     let mut before: Option<u32> = None;
     for txn in by_client {
         let call = book.call(txn);

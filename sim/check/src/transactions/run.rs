@@ -6,6 +6,8 @@
 //! before anybody else writes what they write. Whatever gets to the end is a proof; what does not,
 //! says nothing.
 
+use rehearsal_core::sort::CompactSort;
+
 use super::book::{Book, NONE, number};
 use super::graph::Graph;
 use super::register::RegisterRead;
@@ -49,7 +51,7 @@ pub(super) fn gets_to_the_end(
 ) -> bool {
     let by_call: Vec<u32> = (0..number(book.len())).collect();
     let mut order = by_call.clone();
-    order.sort_by_key(|&txn| (book.call(txn).ended.is_none(), book.call(txn).ended));
+    order.compact_sort_by_key(|&txn| (book.call(txn).ended.is_none(), book.call(txn).ended));
     let mut by_end = vec![0; order.len()];
     (0..).zip(order).for_each(|(rank, txn)| by_end[txn as usize] = rank);
     [by_call, by_end].into_iter().any(|rank| Run::new(book, graph, reads, rank).runs(snapshots))

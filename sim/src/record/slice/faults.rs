@@ -1,6 +1,6 @@
 //! Selects the faults that affected the steps of a slice.
 
-use std::collections::{BTreeMap, BTreeSet};
+use rehearsal_core::sorted::{SortedMap, SortedSet};
 
 use super::terms::tokens;
 use super::{Row, RowKind, Slice, is_about_connection};
@@ -39,7 +39,7 @@ impl<'a> Slice<'a, '_> {
         }
         let intervals = || faults.iter().filter(|row| row.node.is_none());
         let is_end = |row: &Row<'_>| self.cause(row).is_some_and(|start| start.node.is_none());
-        let (mut during_steps, mut between_steps) = (BTreeMap::new(), BTreeMap::new());
+        let (mut during_steps, mut between_steps) = (SortedMap::new(), SortedMap::new());
         for start in intervals().filter(|row| !is_end(row)) {
             let end = intervals().find(|row| row.cause == Some(start.id));
             let rows = |effect| [Some(*start), Some(effect), end.copied()];
@@ -61,7 +61,7 @@ impl<'a> Slice<'a, '_> {
 
     /// On each link to a key node, the first lost message that a step of the slice sent.
     fn lost_messages(&self) -> Vec<Row<'a>> {
-        let mut links = BTreeSet::new();
+        let mut links = SortedSet::new();
         let is_relevant = |row: &Row<'a>| {
             let step = self.cause(row).and_then(|send| send.cause);
             step.is_some_and(|step| self.rows.contains_key(&step))

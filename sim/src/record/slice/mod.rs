@@ -12,7 +12,7 @@ mod faults;
 mod stall;
 mod terms;
 
-use std::collections::{BTreeMap, BTreeSet};
+use rehearsal_core::sorted::{SortedMap, SortedSet};
 
 use self::terms::Terms;
 use super::trace::is_about_connection;
@@ -38,7 +38,7 @@ impl Record {
             record: self,
             violation,
             past: self.trace.rows().take_while(|row| row.at_ns <= violation.at_ns).collect(),
-            rows: BTreeMap::new(),
+            rows: SortedMap::new(),
             key_nodes: named.map(|(id, _)| id).collect(),
         };
         slice.add_anchors();
@@ -62,9 +62,9 @@ struct Slice<'a, 'v> {
     /// All rows up to the violation.
     past: Vec<Row<'a>>,
     /// The selected rows, by id.
-    rows: BTreeMap<u64, Row<'a>>,
+    rows: SortedMap<u64, Row<'a>>,
     /// The nodes whose state the violation is about, as opposed to those that only relay messages.
-    key_nodes: BTreeSet<u32>,
+    key_nodes: SortedSet<u32>,
 }
 
 impl<'a> Slice<'a, '_> {
@@ -93,7 +93,7 @@ impl<'a> Slice<'a, '_> {
 
     fn add_chain_until(&mut self, anchor: Row<'a>, is_unrelated: &dyn Fn(&Row<'_>) -> bool) {
         self.key_nodes.extend(anchor.node);
-        let mut rounds = BTreeMap::new();
+        let mut rounds = SortedMap::new();
         let (mut effect, mut next) = (anchor, Some(anchor));
         while let Some(row) = next.filter(|row| !is_unrelated(row)) {
             if matches!(row.kind, RowKind::Deliver | RowKind::Refused | RowKind::SelfMessage) {
@@ -131,7 +131,7 @@ impl<'a> Slice<'a, '_> {
 
     /// For each step that a leader took, the event that the node emitted on its election.
     fn elections(&self) -> Vec<Row<'a>> {
-        let mut elections = BTreeSet::new();
+        let mut elections = SortedSet::new();
         for row in self.rows.values() {
             let changes = self.record.standings.iter().rev();
             let own = changes.filter(|one| Some(one.node) == row.node && one.at_ns <= row.at_ns);

@@ -1,6 +1,6 @@
 //! Selects the operations that a violation of progress is about.
 
-use std::collections::BTreeSet;
+use rehearsal_core::sorted::SortedSet;
 
 use super::terms::tokens;
 use super::{Row, RowKind, Slice, ViolationKind};
@@ -45,7 +45,7 @@ impl<'a> Slice<'a, '_> {
             return None;
         }
         let number = |row: Row<'_>| tokens(&row.text()).nth(1).map(str::to_owned);
-        let completed: BTreeSet<_> = self.of_kind(RowKind::Reply).map(number).collect();
+        let completed: SortedSet<_> = self.of_kind(RowKind::Reply).map(number).collect();
         self.of_kind(RowKind::Call).find(|row| !completed.contains(&number(*row)))
     }
 }

@@ -1,5 +1,7 @@
 //! Network partitions and link cuts.
 
+use rehearsal_core::sort::CompactSort;
+
 use super::Struck;
 use crate::plan::Target;
 use crate::protocol::NodeId;
@@ -71,7 +73,7 @@ impl<'a> dyn Engine<'a> + '_ {
         let (half, other) = others.split_at_mut(middle);
         let mut group_of = vec![None; self.plan().nodes.len()];
         for (number, group) in [(0, &mut *half), (1, &mut *other)] {
-            group.sort();
+            group.compact_sort();
             group.iter().for_each(|id| group_of[id.index()] = Some(number));
         }
         let labels = [self.label(half), self.label(&bridge), self.label(other)];

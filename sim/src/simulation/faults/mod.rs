@@ -12,7 +12,7 @@ mod weather;
 mod when;
 mod work;
 
-use std::collections::{BTreeMap, BTreeSet};
+use rehearsal_core::sorted::{SortedMap, SortedSet};
 
 use super::engine::Engine;
 use super::event::Due;
@@ -32,13 +32,13 @@ pub(crate) struct Faults {
     /// of their own come first, in the order of the plan.
     strikes: Vec<Strike>,
     /// The faults of the plan that have occurred at least once.
-    occurred: BTreeSet<usize>,
+    occurred: SortedSet<usize>,
     /// The nodes that each strike hit and still holds.
-    held: BTreeMap<usize, Vec<NodeId>>,
+    held: SortedMap<usize, Vec<NodeId>>,
     /// The processes that crash again and again.
     loops: CrashLoops,
     /// The nodes on whose disks something lasts, by the strike that did it.
-    disks_hit: BTreeMap<usize, Vec<NodeId>>,
+    disks_hit: SortedMap<usize, Vec<NodeId>>,
     /// The faults that wait for something to happen.
     pub(crate) triggers: Triggers,
 }

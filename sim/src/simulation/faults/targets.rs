@@ -108,6 +108,6 @@ impl<'a> dyn Engine<'a> + '_ {
 fn some(mut of: Vec<NodeId>, count: usize, dice: &mut Stream) -> Vec<NodeId> {
     dice.shuffle(&mut of);
     of.truncate(count);
-    of.sort();
+    of.compact_sort();
     of
 }

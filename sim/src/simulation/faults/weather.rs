@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use rehearsal_core::sort::CompactSort;
+
 use super::Struck;
 use crate::law::{Law, Sampler};
 use crate::plan::{self, Ends, Target, Weather};
@@ -89,7 +91,7 @@ impl<'a> dyn Engine<'a> + '_ {
         let mut all = |targets: &[Target]| {
             let found = resolved.by_ref().take(targets.len()).flatten();
             let mut found: Vec<NodeId> = found.collect();
-            found.sort();
+            found.compact_sort();
             found.dedup();
             found
         };
@@ -151,7 +153,7 @@ impl<'a> dyn Engine<'a> + '_ {
         let mut dice = self.choices(strike);
         let targets: Vec<&Target> = targets.iter().collect();
         let mut nodes = self.resolve_together(&targets, strike, &mut dice).concat();
-        nodes.sort();
+        nodes.compact_sort();
         nodes.dedup();
         if nodes.is_empty() {
             return None;

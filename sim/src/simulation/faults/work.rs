@@ -1,7 +1,7 @@
 //! Processes that are worse than usual at what they do: slow processors, timers that ring early, and
 //! processes that do not stay up.
 
-use std::collections::BTreeMap;
+use rehearsal_core::sorted::SortedMap;
 
 use super::Struck;
 use crate::plan::{Fault, Target};
@@ -21,7 +21,7 @@ pub(crate) struct CrashLoop {
 }
 
 /// Every process in a loop, by strike.
-pub(crate) type CrashLoops = BTreeMap<(usize, NodeId), CrashLoop>;
+pub(crate) type CrashLoops = SortedMap<(usize, NodeId), CrashLoop>;
 
 impl<'a> dyn Engine<'a> + '_ {
     /// Processors take longer for each input that they begin with.

@@ -1,6 +1,6 @@
 //! Copies that have to wait, or to go from place to place.
 
-use std::collections::BTreeSet;
+use rehearsal_core::sorted::SortedSet;
 
 use super::laws::{LinkLaw, WireLaw};
 use super::wire::Wire;
@@ -70,6 +70,7 @@ impl Network {
             || self.has_wire(Line::between(at), self.laws.of(at).wire)
     }
 
+    #[inline]
     fn has_wire(&self, line: Line, law: WireLaw) -> bool {
         self.rate(line, law).is_some() || {
             // A wire that has lost its rate may still be letting go of what it holds.
@@ -193,7 +194,7 @@ impl Network {
     }
 
     pub(super) fn find_detours(&mut self) {
-        let cut: BTreeSet<usize> =
+        let cut: SortedSet<usize> =
             self.weather.cut_edges.iter().flat_map(|(_, edges)| edges.iter().copied()).collect();
         self.detours = match &self.laws.topology {
             Some(topology) if !cut.is_empty() => Some(topology.routes_without(&cut)),

@@ -4,7 +4,9 @@
 //! it in a nanosecond: no fraction is ever lost. Only ends are rounded: a copy has been sent at the
 //! first whole nanosecond at which all of it is.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
+
+use rehearsal_core::sorted::SortedMap;
 
 use super::laws::WireLaw;
 use crate::plan::Sharing;
@@ -37,7 +39,7 @@ pub(crate) struct Wire {
     /// What is not being sent yet, in the order it came.
     waiting: VecDeque<Job>,
     /// What is being sent, by what the meter will say when it has been, then by order of coming.
-    sending: BTreeMap<(u128, u64), Job>,
+    sending: SortedMap<(u128, u64), Job>,
     /// Copies that were ever sent or are being sent.
     begun: u64,
     /// Bytes waiting or being sent.
@@ -72,7 +74,7 @@ impl Wire {
             room: law.queue,
             rate,
             waiting: VecDeque::new(),
-            sending: BTreeMap::new(),
+            sending: SortedMap::new(),
             begun: 0,
             bytes: 0,
             meter: 0,

@@ -13,7 +13,7 @@ mod lifecycle;
 mod packets;
 mod socket;
 
-use std::collections::{BTreeMap, BTreeSet};
+use rehearsal_core::sorted::{SortedMap, SortedSet};
 
 use self::packets::Packet;
 use self::socket::Socket;
@@ -31,9 +31,9 @@ pub(crate) struct Transport {
     settings: Connections,
     /// IDs are never reused, so a late packet cannot reach a newer socket.
     sockets: Vec<Option<Box<Socket>>>,
-    by_node: Vec<BTreeSet<SocketId>>,
+    by_node: Vec<SortedSet<SocketId>>,
     /// For each node, the socket on which it sends to each peer.
-    current: Vec<BTreeMap<NodeId, SocketId>>,
+    current: Vec<SortedMap<NodeId, SocketId>>,
     /// The number of connection attempts so far.
     attempts: u64,
     /// The packets in the network, by parcel number.
@@ -54,8 +54,8 @@ impl Transport {
         Some(Box::new(Transport {
             settings,
             sockets: Vec::new(),
-            by_node: vec![BTreeSet::new(); nodes],
-            current: vec![BTreeMap::new(); nodes],
+            by_node: vec![SortedSet::new(); nodes],
+            current: vec![SortedMap::new(); nodes],
             attempts: 0,
             packets: Vec::new(),
             sent: Counters::new(nodes, words.messages.len() + 1),

@@ -1,6 +1,6 @@
 //! The state of one end of a connection.
 
-use std::collections::BTreeMap;
+use rehearsal_core::sorted::SortedMap;
 
 use crate::plan::Connections;
 use crate::protocol::{ConnectionEvent, NodeId};
@@ -58,7 +58,7 @@ pub(super) struct Socket {
     pub(super) next_to_send: u64,
     pub(super) acknowledged: u64,
     /// Segments to transmit, by sequence number, and whether each was lost before.
-    pub(super) backlog: BTreeMap<u64, (Segment, bool)>,
+    pub(super) backlog: SortedMap<u64, (Segment, bool)>,
     /// Whether a segment reached the peer's host but was not acknowledged.
     pub(super) misses_ack: bool,
     /// Consecutive retransmission timeouts.
@@ -69,7 +69,7 @@ pub(super) struct Socket {
     pub(super) retransmit_timer: Option<Handle>,
 
     pub(super) next_to_deliver: u64,
-    pub(super) reorder_buffer: BTreeMap<u64, Segment>,
+    pub(super) reorder_buffer: SortedMap<u64, Segment>,
 
     /// The start of the wait for the handshake, or for the next acknowledgement.
     pub(super) waiting_since: SimTime,
@@ -92,14 +92,14 @@ impl Socket {
             is_in_use: false,
             next_to_send: 0,
             acknowledged: 0,
-            backlog: BTreeMap::new(),
+            backlog: SortedMap::new(),
             misses_ack: false,
             backoff: 0,
             last_drop: DropReason::Loss,
             round_trip: Span::ZERO,
             retransmit_timer: None,
             next_to_deliver: 0,
-            reorder_buffer: BTreeMap::new(),
+            reorder_buffer: SortedMap::new(),
             waiting_since: now,
             last_message: now,
             last_received: now,

@@ -2,10 +2,9 @@
 //!
 //! Cost: an entry for every client and key, and one for every client and cache.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 
 use crate::key_placement::Event;
 
@@ -14,7 +13,7 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
     sentence: "a key never moves between two caches that both remain members",
     citation: "Karger et al. 1997, Consistent Hashing and Random Trees, section 4 (monotonicity)",
     new: |cluster| {
-        let (changed, asked) = (BTreeMap::new(), BTreeMap::new());
+        let (changed, asked) = (SortedMap::new(), SortedMap::new());
         counted(
             "lookups",
             |event| matches!(event, Event::Asked { stays: true, .. }),
@@ -27,9 +26,9 @@ struct KeysStay {
     cluster: Cluster,
     events: u64,
     /// When a cache came or went last, as a client sees it, in numbers of events.
-    changed: BTreeMap<(NodeId, NodeId), u64>,
+    changed: SortedMap<(NodeId, NodeId), u64>,
     /// Where a client last asked for a key, and when.
-    asked: BTreeMap<(NodeId, u64), (NodeId, u64)>,
+    asked: SortedMap<(NodeId, u64), (NodeId, u64)>,
 }
 
 impl Monitor<Event> for KeysStay {

@@ -3,16 +3,17 @@
 //! A hashed request waits in its backend's own queue. Under any other policy it waits in a shared
 //! queue for the first free slot.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use rehearsal_sim::mutant;
+use rehearsal_sim::sorted::SortedMap;
 
 use super::{Balancer, Bug, Fx, NOWHERE, Pending, State, Status, Timer};
 
 /// The tickets of queued requests, oldest first, by backend. [`NOWHERE`] is the shared queue.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Queues {
-    by_backend: BTreeMap<u32, VecDeque<u64>>,
+    by_backend: SortedMap<u32, VecDeque<u64>>,
     pub(super) total: usize,
 }
 

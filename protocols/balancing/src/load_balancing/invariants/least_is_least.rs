@@ -1,9 +1,8 @@
 //! Whoever asks for the least load gets it.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, Shared, counted};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 
 use super::pairs::{Pair, Row};
 use super::{ByNode, Pairs, Promised, sent};
@@ -36,7 +35,7 @@ struct Loads {
     /// What backends reported, where loads are that.
     heard: Option<ByNode<u32>>,
     /// How many backends can take a request, by their load.
-    open: BTreeMap<u64, u32>,
+    open: SortedMap<u64, u32>,
 }
 
 impl Loads {
@@ -100,7 +99,7 @@ impl Monitor<Event> for LeastIsLeast {
         if let Event::Began { promise, by_reports } = *note.event {
             let heard = by_reports.then(ByNode::new);
             let loads = match promise {
-                Promise::Least(measure) => Some(Loads { measure, heard, open: BTreeMap::new() }),
+                Promise::Least(measure) => Some(Loads { measure, heard, open: SortedMap::new() }),
                 _ => None,
             };
             self.balancers.begins(note.node, loads);

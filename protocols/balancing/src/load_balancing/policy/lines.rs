@@ -1,6 +1,6 @@
 //! Lines of backends, one for each load.
 
-use std::collections::BTreeMap;
+use rehearsal_sim::sorted::SortedMap;
 
 /// Backends by a key, and those with the same key in the order in which they got it.
 ///
@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 /// its neighbours alone, and of keys there are few: this costs the same for ten backends and for ten thousand.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Lines {
-    lines: BTreeMap<u64, Ends>,
+    lines: SortedMap<u64, Ends>,
     /// By the number of each backend.
     links: Vec<Link>,
 }
@@ -40,7 +40,7 @@ const APART: Link = Link { key: NOWHERE, before: NOBODY, after: NOBODY };
 impl Lines {
     /// So many backends, none of them in a line yet.
     pub(super) fn new(count: usize) -> Lines {
-        Lines { lines: BTreeMap::new(), links: vec![APART; count] }
+        Lines { lines: SortedMap::new(), links: vec![APART; count] }
     }
 
     /// The key of a backend, if it is in a line.

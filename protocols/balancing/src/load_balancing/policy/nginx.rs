@@ -14,7 +14,7 @@
 //! Source: nginx 1.22, `ngx_http_upstream_round_robin.c` and `..._least_conn_module.c`; compared with
 //! recordings of 1.22.1.
 
-use std::collections::BTreeMap;
+use rehearsal_sim::sorted::SortedMap;
 
 use super::ranking::Ranking;
 use super::view::View;
@@ -27,7 +27,7 @@ pub struct Nginx {
     by_load: bool,
     servers: Vec<Server>,
     /// By load where that counts, so that the first round has those with the least.
-    rounds: BTreeMap<u64, Round>,
+    rounds: SortedMap<u64, Round>,
     /// Those with less than their whole weight.
     recovering: Vec<u32>,
 }
@@ -49,7 +49,7 @@ struct Round {
     /// The sum of all weights.
     weights: i64,
     /// By weight: how far each is behind, and its number. None is empty.
-    classes: BTreeMap<i64, Ranking<(i64, u32)>>,
+    classes: SortedMap<i64, Ranking<(i64, u32)>>,
 }
 
 impl Round {
@@ -82,7 +82,7 @@ impl Nginx {
             |member: &super::Member| Server { behind: 0, weight: member.share.into(), round: None };
         let servers = view.members().iter().map(server).collect();
         let mut policy =
-            Nginx { by_load, servers, rounds: BTreeMap::new(), recovering: Vec::new() };
+            Nginx { by_load, servers, rounds: SortedMap::new(), recovering: Vec::new() };
         for number in 0..view.members().len() {
             policy.standing_changed(view, number);
         }

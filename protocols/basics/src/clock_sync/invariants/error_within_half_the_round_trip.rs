@@ -1,9 +1,8 @@
 //! An estimate is off by half of the round trip at most.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{LocalTime, SimTime, Span};
 
 use crate::clock_sync::Event;
@@ -19,7 +18,7 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
         counted(
             "estimates",
             |event| matches!(event, Event::Estimated { .. }),
-            Within { cluster: cluster.clone(), asked: BTreeMap::new() },
+            Within { cluster: cluster.clone(), asked: SortedMap::new() },
         )
     },
 };
@@ -28,7 +27,7 @@ struct Within {
     cluster: Cluster,
     /// By client and number: when it was asked, and when servers told what. The network may copy a
     /// question, and then it is answered twice.
-    asked: BTreeMap<(NodeId, u64), Question>,
+    asked: SortedMap<(NodeId, u64), Question>,
 }
 
 type Question = (SimTime, Vec<(SimTime, LocalTime)>);

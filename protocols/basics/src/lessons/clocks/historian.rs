@@ -1,7 +1,6 @@
 //! The historian: it hears of events in any order, and puts them into one.
 
-use std::collections::BTreeMap;
-
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::view::View;
 
 use super::{Fx, Moment, Place, Stamp};
@@ -9,7 +8,7 @@ use super::{Fx, Moment, Place, Stamp};
 /// What has happened, in the order of the clock that `[clocks] order` names.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Historian {
-    history: BTreeMap<Place, Stamp>,
+    history: SortedMap<Place, Stamp>,
 }
 
 impl Historian {

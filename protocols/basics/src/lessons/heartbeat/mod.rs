@@ -23,13 +23,12 @@ mod bugs;
 mod detector;
 mod invariants;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use rehearsal_protocols_common::limits;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::invariant::Invariant;
 use rehearsal_sim::protocol::{self, Boot, Input, NodeId, Protocol, Remark, RoleInfo, explorable};
 use rehearsal_sim::service::Outcome;
+use rehearsal_sim::sorted::{SortedMap, SortedSet};
 use rehearsal_sim::time::{LocalTime, Span};
 use rehearsal_sim::view::View;
 use rehearsal_sim::{kinds, mutant};
@@ -151,8 +150,8 @@ const _: () = explorable::<Heartbeat>();
 /// What a watcher knows and believes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Watcher {
-    beats: BTreeMap<NodeId, Beats>,
-    suspects: BTreeSet<NodeId>,
+    beats: SortedMap<NodeId, Beats>,
+    suspects: SortedSet<NodeId>,
 }
 
 type Fx<'a> = Effects<'a, Heartbeat>;

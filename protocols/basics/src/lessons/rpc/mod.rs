@@ -23,8 +23,6 @@
 mod bugs;
 mod invariants;
 
-use std::collections::BTreeMap;
-
 use rehearsal_protocols_common::limits;
 use rehearsal_sim::check::model::{Counter, CounterOp, CounterReply, Keyed};
 use rehearsal_sim::effects::Effects;
@@ -36,6 +34,7 @@ use rehearsal_sim::protocol::{
 use rehearsal_sim::random::Stream;
 use rehearsal_sim::service::{Outcome, Sequential as _, Service as _};
 use rehearsal_sim::simulation::Digest;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::Span;
 use rehearsal_sim::view::View;
 use rehearsal_sim::{kinds, mutant};
@@ -151,8 +150,8 @@ const _: () = explorable::<Rpc>();
 /// Counts, and remembers for whom.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Server {
-    counters: BTreeMap<u64, i64>,
-    answers: BTreeMap<(NodeId, u64), CounterReply>,
+    counters: SortedMap<u64, i64>,
+    answers: SortedMap<(NodeId, u64), CounterReply>,
 }
 
 /// Asks servers to count.
@@ -161,7 +160,7 @@ pub struct Client {
     /// The next request's number.
     next: u64,
     /// The requests without an answer, by number.
-    waiting: BTreeMap<u64, (CallId, Keyed<CounterOp>)>,
+    waiting: SortedMap<u64, (CallId, Keyed<CounterOp>)>,
 }
 
 type Fx<'a> = Effects<'a, Rpc>;
@@ -271,7 +270,7 @@ impl Protocol for Rpc {
     fn boot(boot: Boot<'_, Rpc>, fx: &mut Fx<'_>) -> Rpc {
         if boot.role == Role::Client {
             // Numbers of an earlier life are never used again.
-            return Rpc::Client(Client { next: fx.incarnation() << 32, waiting: BTreeMap::new() });
+            return Rpc::Client(Client { next: fx.incarnation() << 32, waiting: SortedMap::new() });
         }
         match disk::restore(boot.disk, fx) {
             Some(records) => Rpc::Server(Server::boot(&records, fx)),

@@ -2,10 +2,9 @@
 //!
 //! Constant cost: one token is remembered for every ping without an answer.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 
 use crate::ping::Event;
 
@@ -17,14 +16,14 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
         counted(
             "replies",
             |event| matches!(event, Event::Answered { .. }),
-            AnswersMatch { cluster: cluster.clone(), asked: BTreeMap::new() },
+            AnswersMatch { cluster: cluster.clone(), asked: SortedMap::new() },
         )
     },
 };
 
 struct AnswersMatch {
     cluster: Cluster,
-    asked: BTreeMap<(NodeId, u64), u64>,
+    asked: SortedMap<(NodeId, u64), u64>,
 }
 
 impl Monitor<Event> for AnswersMatch {

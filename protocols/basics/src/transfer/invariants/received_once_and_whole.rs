@@ -4,10 +4,9 @@
 //! What a receiver held when it crashed is gone, and the file is sent to it anew: packets are taken once
 //! in each of its lives. Cost: what is missing before the last packet that came, file by file.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::{SortedMap, SortedSet};
 
 use crate::transfer::{Event, Ticks};
 
@@ -21,8 +20,8 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
             |event| matches!(event, Event::Took { .. }),
             ReceivedOnceAndWhole {
                 cluster: cluster.clone(),
-                taken: BTreeMap::new(),
-                whole: BTreeSet::new(),
+                taken: SortedMap::new(),
+                whole: SortedSet::new(),
             },
         )
     },
@@ -31,9 +30,9 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
 struct ReceivedOnceAndWhole {
     cluster: Cluster,
     /// By receiver, sender and file: what it took in the latest of its lives.
-    taken: BTreeMap<(NodeId, NodeId, u64), (u64, Ticks)>,
+    taken: SortedMap<(NodeId, NodeId, u64), (u64, Ticks)>,
     /// By sender: the files that somebody had whole and whose sender does not know it yet.
-    whole: BTreeSet<(NodeId, u64)>,
+    whole: SortedSet<(NodeId, u64)>,
 }
 
 impl ReceivedOnceAndWhole {

@@ -12,7 +12,7 @@
 //! higher ballot, so a follower that lacks it accepts it like a new one. Where the leader's log begins
 //! later it sends its snapshot.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use rehearsal_protocols_common::ballot::Ballot;
 use rehearsal_protocols_common::events::consensus::Event;
@@ -20,6 +20,7 @@ use rehearsal_protocols_common::machine::Machine;
 use rehearsal_protocols_common::session::{Request, Session};
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::view::View;
 
 use super::{Rank, Server, peers, quorums};
@@ -32,14 +33,14 @@ pub(super) struct Leader<M: Machine> {
     /// The next slot to propose in.
     next: u64,
     /// The slots that are proposed and not chosen, or chosen and not in order yet.
-    pub(super) open: BTreeMap<u64, Open>,
+    pub(super) open: SortedMap<u64, Open>,
     /// What it knows of each server, by node.
     followers: Vec<Follower>,
     /// How far it knew what was chosen, and how far it had proposed, at the last heartbeat.
     settled: (u64, u64),
     /// The serial that each session has in the log or in the queue, not applied yet: a client that asks
     /// again in the meantime gets its answer when it is applied.
-    pub(super) pending: BTreeMap<Session, u64>,
+    pub(super) pending: SortedMap<Session, u64>,
     /// Requests that wait until fewer slots are open.
     queue: VecDeque<Request<M>>,
 }
@@ -67,10 +68,10 @@ impl<M: Machine> Leader<M> {
         let servers = fx.all(Role::Server).count();
         Leader {
             next,
-            open: BTreeMap::new(),
+            open: SortedMap::new(),
             followers: vec![Follower { commit: 0, repair: None }; servers],
             settled: (0, 0),
-            pending: BTreeMap::new(),
+            pending: SortedMap::new(),
             queue: VecDeque::new(),
         }
     }
@@ -78,7 +79,7 @@ impl<M: Machine> Leader<M> {
     pub(super) fn view(&self, view: &mut View) {
         view.field("next", self.next);
         let open = self.open.iter().map(|(slot, open)| (slot, open.accepted.len()));
-        view.field("accepted", format!("{:?}", open.collect::<BTreeMap<_, _>>()));
+        view.field("accepted", format!("{:?}", open.collect::<SortedMap<_, _>>()));
         view.field("pending", self.pending.len());
     }
 }
@@ -165,9 +166,11 @@ impl<M: Machine> Server<M> {
             let follower = &mut leader.followers[peer.index()];
             follower.repair = None;
             let known = follower.commit;
-            let mut waiting = leader.open.range(..=settled.1);
-            let unaccepted = waiting.find(|(_, open)| open.accepted.binary_search(&peer).is_err());
-            let unaccepted = unaccepted.map(|(slot, _)| *slot);
+            let unaccepted = leader
+                .open
+                .range(..=settled.1)
+                .find(|(_, open)| open.accepted.binary_search(&peer).is_err())
+                .map(|(slot, _)| *slot);
             if known < settled.0 {
                 self.repair(peer, known, fx);
             } else if let Some(slot) = unaccepted {

@@ -13,7 +13,6 @@
 //! promise tells of anything nothing was chosen, nor will be in a lower ballot, and a no-op fills the
 //! hole.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rehearsal_protocols_common::ballot::Ballot;
@@ -21,6 +20,7 @@ use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_protocols_common::machine::Machine;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::{SortedMap, SortedSet};
 use rehearsal_sim::view::View;
 
 use super::accept::Leader;
@@ -33,9 +33,9 @@ use crate::multi_paxos::{Bug, Fx, Message, Record, Timer, probes};
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Candidate<M: Machine> {
     /// Who promised.
-    promises: BTreeSet<NodeId>,
+    promises: SortedSet<NodeId>,
     /// What they have accepted, by slot.
-    reports: BTreeMap<u64, Vec<Proposal<M>>>,
+    reports: SortedMap<u64, Vec<Proposal<M>>>,
 }
 
 impl<M: Machine> Candidate<M> {
@@ -59,7 +59,7 @@ impl<M: Machine> Server<M> {
         let record = Record::Promised(ballot);
         mutant!(fx, Bug::BallotNotPersisted, fx.append(record), ());
         self.rank =
-            Rank::Candidate(Candidate { promises: BTreeSet::new(), reports: BTreeMap::new() });
+            Rank::Candidate(Candidate { promises: SortedSet::new(), reports: SortedMap::new() });
         fx.arm(Timer::Election, fx.config().election_timeout);
         fx.count("elections_started", 1);
         let first = self.commit + 1;

@@ -7,7 +7,6 @@
 //! digest at each acknowledged index, with the term in which it was acknowledged first, the highest of
 //! each term. Cost: one step an answer, one comparison for each term an election.
 
-use std::collections::BTreeMap;
 use std::hash::Hasher;
 
 use rehearsal_protocols_common::events::consensus::Event;
@@ -15,6 +14,7 @@ use rehearsal_sim::invariant::{
     Breach, Cluster, Evidence, Invariant, Monitor, Note, Shared, hashed,
 };
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 
 use super::mirror::Mirror;
 
@@ -29,7 +29,7 @@ pub const INVARIANT: Invariant<Event> = Invariant {
             examined: 0,
             mirror: cluster.ghost(Mirror::new),
             leads: vec![0; cluster.names.len()],
-            acknowledged: BTreeMap::new(),
+            acknowledged: SortedMap::new(),
         })
     },
 };
@@ -42,7 +42,7 @@ struct AcknowledgedSurvive {
     /// The term that each node led last.
     leads: Vec<u64>,
     /// The last entry that was acknowledged in each term: its index, and the log up to there.
-    acknowledged: BTreeMap<u64, (u64, u64)>,
+    acknowledged: SortedMap<u64, (u64, u64)>,
 }
 
 impl AcknowledgedSurvive {
@@ -98,9 +98,9 @@ impl Monitor<Event> for AcknowledgedSurvive {
             }
             Event::BecameLeader { term, last_index, .. } => {
                 self.leads[note.node.index()] = term;
-                let mut earlier = self.acknowledged.range(..term);
-                self.examined += u64::from(earlier.clone().next().is_some());
-                let Some((in_term, lost)) = earlier.rfind(|(_, one)| !self.has(note.node, **one))
+                let earlier = || self.acknowledged.range(..term);
+                self.examined += u64::from(earlier().next().is_some());
+                let Some((in_term, lost)) = earlier().rfind(|(_, one)| !self.has(note.node, **one))
                 else {
                     // What this leader has, it hands on: one entry speaks for all before it.
                     let latest = self.acknowledged.range(..term).map(|(_, one)| *one).max();

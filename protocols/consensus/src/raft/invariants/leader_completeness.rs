@@ -10,7 +10,6 @@
 //! that announce too early. Cost: one comparison an election, and a scan of the voters for each
 //! committed entry. Majorities are those of the configuration that the term's leader uses.
 
-use std::collections::BTreeMap;
 use std::hash::Hasher;
 
 use rehearsal_protocols_common::configuration::Configuration;
@@ -19,6 +18,7 @@ use rehearsal_sim::invariant::{
     Breach, Cluster, Evidence, Invariant, Monitor, Note, Shared, hashed,
 };
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 
 use super::configurations::Configurations;
 use super::mirror::Mirror;
@@ -35,11 +35,11 @@ pub const INVARIANT: Invariant<Event> = Invariant {
             cluster: cluster.clone(),
             mirror: cluster.ghost(Mirror::new),
             committed: Vec::new(),
-            committed_in: BTreeMap::new(),
+            committed_in: SortedMap::new(),
             stored: vec![(0, 0); cluster.names.len()],
             leader: None,
             configurations: Configurations::new(cluster),
-            tenures: BTreeMap::new(),
+            tenures: SortedMap::new(),
             quorum: None,
         })
     },
@@ -52,14 +52,14 @@ struct LeaderCompleteness {
     /// The ghost: the prefix digest at each committed index.
     committed: Vec<u64>,
     /// The last index that was committed in each term or before it.
-    committed_in: BTreeMap<u64, u64>,
+    committed_in: SortedMap<u64, u64>,
     /// The latest `Stored` of each node: term and index.
     stored: Vec<(u64, u64)>,
     /// The leader of the highest term, while it leads.
     leader: Option<(u64, NodeId)>,
     configurations: Configurations,
     /// By which configuration the leader of each term counts, or counted last.
-    tenures: BTreeMap<u64, Configuration>,
+    tenures: SortedMap<u64, Configuration>,
     /// The term of the latest `Stored`, and the index that a quorum has stored in it.
     quorum: Option<(u64, QuorumIndex)>,
 }

@@ -5,7 +5,6 @@
 //! entry is compared with all that any node ever had. State: the prefix digest first seen for each
 //! index and term. Cost: one comparison an entry, instead of all pairs of logs.
 
-use std::collections::BTreeMap;
 use std::hash::Hasher;
 
 use rehearsal_protocols_common::events::consensus::Event;
@@ -13,6 +12,7 @@ use rehearsal_sim::invariant::{
     Breach, Cluster, Invariant, Monitor, Note, Shared, counted, hashed,
 };
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 
 use super::mirror::{Cell, Mirror};
 use crate::invariants::before;
@@ -27,7 +27,7 @@ pub const INVARIANT: Invariant<Event> = Invariant {
             cluster: cluster.clone(),
             mirror: cluster.ghost(Mirror::new),
             first: Vec::new(),
-            others: BTreeMap::new(),
+            others: SortedMap::new(),
         };
         counted("appended entries", |event| matches!(event, Event::Appended { .. }), monitor)
     },
@@ -43,7 +43,7 @@ struct LogMatching {
     /// What was seen first at each index; nearly always all there is.
     first: Vec<Seen>,
     /// What was seen in further terms, by index and term.
-    others: BTreeMap<(u64, u64), Seen>,
+    others: SortedMap<(u64, u64), Seen>,
 }
 
 impl LogMatching {

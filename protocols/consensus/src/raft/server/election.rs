@@ -21,12 +21,11 @@
 //!   n3  ...........................*-no: n2 leads me, I heard it a moment ago
 //! ```
 
-use std::collections::BTreeSet;
-
 use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_protocols_common::machine::Machine;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedSet;
 
 use super::replication::Leader;
 use super::{Rank, Server};
@@ -64,7 +63,7 @@ impl<M: Machine> Server<M> {
     /// Asks whether an election would be won, in the term as it is. Nothing is promised and nothing
     /// is written.
     fn ask_for_pre_votes(&mut self, fx: &mut Fx<'_, M>) {
-        self.rank = Rank::PreCandidate { votes: BTreeSet::new() };
+        self.rank = Rank::PreCandidate { votes: SortedSet::new() };
         self.wait_for_leader(fx);
         let term = self.current_term + 1;
         for peer in self.voters_beside(fx.me()) {

@@ -26,7 +26,6 @@ mod rounds;
 mod sessions;
 mod transfer;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rehearsal_protocols_common::configuration::Configuration;
@@ -37,6 +36,7 @@ use rehearsal_protocols_common::machine::Machine;
 use rehearsal_protocols_common::session::Replica;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::{Input, NodeId, Standing, Survivor};
+use rehearsal_sim::sorted::{SortedMap, SortedSet};
 use rehearsal_sim::time::{LocalTime, Span, SpanRange};
 use rehearsal_sim::view::View;
 
@@ -81,7 +81,7 @@ pub struct Server<M: Machine> {
     /// What a follower has of a snapshot that is on its way.
     receiving: Option<Transfer<M>>,
     /// The followers to whom a leader sends a snapshot, and how far it has come.
-    sending: BTreeMap<NodeId, Transfer<M>>,
+    sending: SortedMap<NodeId, Transfer<M>>,
     /// The timeout of a server that draws it only once, which is a planted bug.
     patience: Option<Span>,
     /// The logical clock of the etcd profile. `None` if timers are exact.
@@ -99,7 +99,7 @@ enum Rank {
     /// Asks whether it would be elected, in the term it is in.
     PreCandidate {
         /// Who said yes.
-        votes: BTreeSet<NodeId>,
+        votes: SortedSet<NodeId>,
     },
     /// Collects votes.
     Candidate {
@@ -130,7 +130,7 @@ impl<M: Machine> Server<M> {
             reads: Vec::new(),
             snapshot: None,
             receiving: None,
-            sending: BTreeMap::new(),
+            sending: SortedMap::new(),
             patience: None,
             ticker: Ticker::start(fx),
         };
@@ -439,7 +439,7 @@ impl<M: Machine> Server<M> {
             Rank::Follower { leader } => name(view, "leader", *leader),
             Rank::PreCandidate { votes } => view.field("pre_votes", votes.len()),
             Rank::Candidate { votes } => {
-                view.field("votes", votes.iter().collect::<BTreeSet<_>>().len());
+                view.field("votes", votes.iter().collect::<SortedSet<_>>().len());
             }
             Rank::Leader(leader) => {
                 leader.view(view);

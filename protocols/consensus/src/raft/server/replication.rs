@@ -11,7 +11,7 @@
 //! load by themselves. What gets lost is sent again by the next heartbeat. With `max_in_flight` above
 //! one a leader goes on sending to a follower whose log it knows to match (thesis, 10.2.1).
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use rehearsal_protocols_common::configuration::Configuration;
 use rehearsal_protocols_common::events::consensus::Event;
@@ -19,6 +19,7 @@ use rehearsal_protocols_common::machine::Machine;
 use rehearsal_protocols_common::session::Session;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::view::View;
 
 use super::membership::Change;
@@ -53,7 +54,7 @@ pub(super) struct Leader {
     pub(super) told_to_stand: bool,
     /// The serial that each session has in the log, not applied yet: a client that asks again in
     /// the meantime gets its answer when the entry is applied, and no second entry.
-    pub(super) pending: BTreeMap<Session, u64>,
+    pub(super) pending: SortedMap<Session, u64>,
     /// The change of the voters that an operator asked for.
     pub(super) change: Option<Change>,
     /// The latest configuration of which all followers were told that it is committed.
@@ -65,7 +66,7 @@ impl Leader {
         fx: &Fx<'_, M>,
         configuration: &Configuration,
         last_index: u64,
-        pending: BTreeMap<Session, u64>,
+        pending: SortedMap<Session, u64>,
     ) -> Leader {
         let servers = fx.all(Role::Server).last().map_or(0, |last| last.index() + 1);
         Leader {

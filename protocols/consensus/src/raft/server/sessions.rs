@@ -11,13 +11,12 @@
 //! time, even through another leader, is applied once and answered with the reply it got (thesis, 6.3:
 //! linearizable semantics).
 
-use std::collections::BTreeMap;
-
 use rehearsal_protocols_common::clerk::Known;
 use rehearsal_protocols_common::events::consensus::{Base, Event};
 use rehearsal_protocols_common::machine::{Machine, OperationOf};
 use rehearsal_protocols_common::session::Session;
 use rehearsal_sim::mutant;
+use rehearsal_sim::sorted::SortedMap;
 
 use super::{Rank, Server};
 use crate::raft::log::Command;
@@ -77,7 +76,7 @@ impl<M: Machine> Server<M> {
     }
 
     /// The operations in the log that are not applied yet, for a new leader to know them.
-    pub(super) fn unapplied_requests(&self) -> BTreeMap<Session, u64> {
+    pub(super) fn unapplied_requests(&self) -> SortedMap<Session, u64> {
         let unapplied = (self.last_applied + 1..=self.log.last_index())
             .filter_map(|index| self.log.get(index))
             .filter_map(|entry| match &entry.command {

@@ -2,9 +2,8 @@
 //!
 //! Cost: three numbers for every transfer.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
+use rehearsal_sim::sorted::SortedMap;
 
 use crate::bank::{Event, Wire};
 
@@ -16,7 +15,7 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
         counted(
             "credits",
             |event| matches!(event, Event::Credited(_)),
-            MoneyIsConserved { cluster: cluster.clone(), debits: BTreeMap::new() },
+            MoneyIsConserved { cluster: cluster.clone(), debits: SortedMap::new() },
         )
     },
 };
@@ -24,7 +23,7 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
 struct MoneyIsConserved {
     cluster: Cluster,
     /// By account and number: the amount, and whether it was credited.
-    debits: BTreeMap<(u64, u64), (u64, bool)>,
+    debits: SortedMap<(u64, u64), (u64, bool)>,
 }
 
 impl Monitor<Event> for MoneyIsConserved {

@@ -3,10 +3,9 @@
 //! Whether a lease has ended is for the server's clock to say, which may be wrong; that is what tokens
 //! are for. Cost: one grant for every lock.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 
 use crate::lock::Event;
 
@@ -18,7 +17,7 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
         counted(
             "grants",
             |event| matches!(event, Event::Granted { .. }),
-            GrantedWhenFree { cluster: cluster.clone(), held: BTreeMap::new() },
+            GrantedWhenFree { cluster: cluster.clone(), held: SortedMap::new() },
         )
     },
 };
@@ -26,7 +25,7 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
 struct GrantedWhenFree {
     cluster: Cluster,
     /// By lock: the token, and who holds it.
-    held: BTreeMap<u64, (u64, NodeId)>,
+    held: SortedMap<u64, (u64, NodeId)>,
 }
 
 impl Monitor<Event> for GrantedWhenFree {

@@ -2,9 +2,8 @@
 //!
 //! Cost: one token for every cell.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
+use rehearsal_sim::sorted::SortedMap;
 
 use crate::lock::Event;
 
@@ -16,7 +15,7 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
         counted(
             "writes",
             |event| matches!(event, Event::Wrote { .. }),
-            WritesFollowTokens { cluster: cluster.clone(), last: BTreeMap::new() },
+            WritesFollowTokens { cluster: cluster.clone(), last: SortedMap::new() },
         )
     },
 };
@@ -24,7 +23,7 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
 struct WritesFollowTokens {
     cluster: Cluster,
     /// By cell.
-    last: BTreeMap<u64, u64>,
+    last: SortedMap<u64, u64>,
 }
 
 impl Monitor<Event> for WritesFollowTokens {

@@ -1,11 +1,11 @@
 //! The producing application: turns workload calls into records, optionally in transactions.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::protocol::Input;
 use rehearsal_sim::service::Outcome;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::view::View;
 
 use super::SendRecords;
@@ -18,7 +18,7 @@ pub(in crate::kafka) struct Source {
     producer: Producer,
     client: u32,
     /// The open calls and their numbers of unacknowledged records.
-    calls: BTreeMap<CallId, usize>,
+    calls: SortedMap<CallId, usize>,
     /// The first record of each call that waits for the next transaction.
     backlog: Vec<(CallId, Record)>,
     /// Whether the producer is initializing or ending a transaction.
@@ -50,7 +50,7 @@ impl Source {
         Source {
             producer: start_producer(0, fx),
             client: 0,
-            calls: BTreeMap::new(),
+            calls: SortedMap::new(),
             backlog: Vec::new(),
             is_blocked: true,
             is_committing: false,

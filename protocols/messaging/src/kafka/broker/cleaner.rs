@@ -1,8 +1,9 @@
 //! Retention and compaction. Both work on batches below the last stable offset.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
+use rehearsal_sim::sorted::SortedSet;
 use rehearsal_sim::time::LocalTime;
 
 use super::Broker;
@@ -55,7 +56,7 @@ fn retained_from(log: &Log, policy: &Policy, now: LocalTime) -> u64 {
 /// once it is older than `horizon` and its transaction has no records left.
 fn compact(log: &mut Log, horizon: LocalTime) -> Vec<u64> {
     let stable = log.last_stable();
-    let mut seen: BTreeSet<(u64, Option<TopicPartition>)> = BTreeSet::new();
+    let mut seen: SortedSet<(u64, Option<TopicPartition>)> = SortedSet::new();
     let (mut kept, mut removed) = (VecDeque::new(), Vec::new());
     for (index, batch) in log.batches.iter().enumerate().rev() {
         if batch.extent.end > stable {

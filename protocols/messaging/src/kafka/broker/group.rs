@@ -5,8 +5,7 @@
 //!      ^---------------------- the leader's SyncGroup carries the assignment -------------'
 //! ```
 
-use std::collections::BTreeMap;
-
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{LocalTime, Span};
 
 use crate::kafka::api::{Error, Join, Response};
@@ -17,7 +16,7 @@ use crate::kafka::{Fx, GroupMember, TopicPartition};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(in crate::kafka) struct GroupSnapshot {
     generation: u64,
-    members: BTreeMap<u64, Member>,
+    members: SortedMap<u64, Member>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -44,7 +43,7 @@ enum Phase {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Group {
     generation: u64,
-    members: BTreeMap<u64, Member>,
+    members: SortedMap<u64, Member>,
     phase: Phase,
     /// The end of the initial delay, and the member count at its start. Growth repeats the delay.
     initial_delay: Option<(LocalTime, usize)>,

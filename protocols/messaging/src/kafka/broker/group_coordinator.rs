@@ -1,8 +1,9 @@
 //! The group coordinator: the leader of a group's `__consumer_offsets` partition. Membership and
 //! offsets are records in that partition, so they fail over with it.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
+
+use rehearsal_sim::sorted::SortedMap;
 
 use super::Broker;
 use super::group::Group;
@@ -27,7 +28,7 @@ impl Broker {
             }
             stays
         });
-        let mut loaded = BTreeMap::new();
+        let mut loaded = SortedMap::new();
         for batch in self.led(partition).iter().flat_map(|replica| &replica.log.batches) {
             if let Body::Group(id, snapshot) = &batch.body {
                 loaded.insert(*id, Group::restore(snapshot, fx.now()));

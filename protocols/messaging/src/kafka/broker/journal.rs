@@ -3,11 +3,11 @@
 //! Kafka relies on replication instead of `fsync`: by default a write stays in the page cache, and a
 //! crash loses it. With `log.flush.interval.messages`, the broker stops serving during each sync.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rehearsal_sim::authoring::disk::damage;
 use rehearsal_sim::protocol::Survivor;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::LocalTime;
 
 use super::Broker;
@@ -49,8 +49,8 @@ impl Journal {
     pub(super) fn recover(
         disk: &[Survivor<DiskRecord>],
         fx: &mut Fx<'_>,
-    ) -> (Journal, BTreeMap<TopicPartition, Log>) {
-        let (mut journal, mut logs) = (Journal::default(), BTreeMap::<_, Log>::new());
+    ) -> (Journal, SortedMap<TopicPartition, Log>) {
+        let (mut journal, mut logs) = (Journal::default(), SortedMap::<_, Log>::new());
         let mut intact = Vec::new();
         for record in disk {
             let Survivor::Intact(DiskRecord(Stored::Broker(entry))) = record else { break };

@@ -17,11 +17,12 @@ mod transaction_coordinator;
 mod verification;
 mod view;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::{Input, NodeId, Survivor};
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{LocalTime, Span};
 
 pub(super) use group::GroupSnapshot;
@@ -43,7 +44,7 @@ pub(super) struct Broker {
     /// Empty until the controller has registered this process.
     metadata: Arc<Metadata>,
     lifecycle: lifecycle::Lifecycle,
-    replicas: BTreeMap<TopicPartition, Replica>,
+    replicas: SortedMap<TopicPartition, Replica>,
     journal: journal::Journal,
     sockets: sockets::Sockets,
     network: Network,
@@ -52,7 +53,7 @@ pub(super) struct Broker {
     fetches: Vec<fetch::DelayedFetch>,
     responses: Vec<produce::DelayedResponse>,
     verifications: Vec<verification::Verification>,
-    groups: BTreeMap<u64, group::Group>,
+    groups: SortedMap<u64, group::Group>,
     transactions: transaction_coordinator::Transactions,
     /// When each periodic task last ran.
     last_runs: [LocalTime; 4],
@@ -62,7 +63,7 @@ impl Broker {
     pub(super) fn boot(disk: &[Survivor<DiskRecord>], fx: &mut Fx<'_>) -> Broker {
         let (journal, logs) = journal::Journal::recover(disk, fx);
         let lifecycle = lifecycle::Lifecycle::new(fx);
-        let mut replicas = BTreeMap::new();
+        let mut replicas = SortedMap::new();
         for (id, log) in logs {
             replicas.insert(
                 id,
@@ -80,7 +81,7 @@ impl Broker {
             fetches: Vec::new(),
             responses: Vec::new(),
             verifications: Vec::new(),
-            groups: BTreeMap::new(),
+            groups: SortedMap::new(),
             transactions: Default::default(),
             last_runs: [fx.now(); 4],
         };

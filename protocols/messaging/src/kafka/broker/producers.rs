@@ -1,7 +1,9 @@
 //! Per-partition producer state: sequence numbers, epochs and transactions (KIP-98). Every replica
 //! derives it from its log, so deduplication survives a leader change.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
+
+use rehearsal_sim::sorted::SortedMap;
 
 use crate::kafka::api::Error;
 use crate::kafka::record::{Batch, Body, Extent};
@@ -11,9 +13,9 @@ const REMEMBERED: usize = 5;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Producers {
-    entries: BTreeMap<u64, Entry>,
+    entries: SortedMap<u64, Entry>,
     /// The first offset of each producer's open transaction.
-    open: BTreeMap<u64, u64>,
+    open: SortedMap<u64, u64>,
     /// In the order of their markers.
     ended: Vec<Ended>,
 }

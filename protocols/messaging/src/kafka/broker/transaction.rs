@@ -8,9 +8,8 @@
 //! Requests name a producer epoch, not a transaction. Unless every transaction has its own epoch
 //! (KIP-890), a delayed `EndTxn` therefore ends whichever transaction is open when it arrives.
 
-use std::collections::BTreeSet;
-
 use rehearsal_sim::mutant;
+use rehearsal_sim::sorted::SortedSet;
 use rehearsal_sim::time::{LocalTime, Span};
 
 use crate::kafka::api::{Error, Request};
@@ -36,7 +35,7 @@ pub(in crate::kafka) enum Status {
 pub(in crate::kafka) struct Transaction {
     pub(in crate::kafka) status: Status,
     pub(super) producer: ProducerId,
-    pub(super) partitions: BTreeSet<TopicPartition>,
+    pub(super) partitions: SortedSet<TopicPartition>,
     /// The sender of the last `EndTxn`, whose retries must succeed.
     pub(super) ended_by: Option<ProducerId>,
     timeout: Span,
@@ -48,7 +47,7 @@ impl Transaction {
         Transaction {
             status: Status::New,
             producer,
-            partitions: BTreeSet::new(),
+            partitions: SortedSet::new(),
             ended_by: None,
             timeout: Span::ZERO,
         }

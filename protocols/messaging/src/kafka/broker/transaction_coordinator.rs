@@ -1,9 +1,9 @@
 //! The transaction coordinator: the leader of an ID's `__transaction_state` partition. It commits
 //! its decision to that partition, then writes a marker to every partition of the transaction.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use rehearsal_sim::sorted::{SortedMap, SortedSet};
 use rehearsal_sim::time::{LocalTime, Span};
 
 use super::Broker;
@@ -18,8 +18,8 @@ const MARKER_BACKOFF: Span = Span::millis(100);
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Transactions {
-    states: BTreeMap<u64, Arc<Transaction>>,
-    prepared: BTreeMap<u64, Markers>,
+    states: SortedMap<u64, Arc<Transaction>>,
+    prepared: SortedMap<u64, Markers>,
 }
 
 /// The markers that a prepared transaction still needs.
@@ -28,7 +28,7 @@ struct Markers {
     commit: bool,
     /// The high watermark at which the decision is committed.
     decided_at: u64,
-    missing: BTreeSet<TopicPartition>,
+    missing: SortedSet<TopicPartition>,
     in_flight: Vec<Header>,
     retry_at: LocalTime,
 }

@@ -1,10 +1,9 @@
 //! End-to-end accounting: gives every record exactly one outcome when the run ends.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::invariant::{Breach, Evidence, Invariant, Monitor, Note, Shared};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{SimTime, Span};
 
 use super::ledger::{self, Entry, Ledger, Status, index};
@@ -107,7 +106,7 @@ impl Monitor<Event> for Accounting {
     fn finish(&mut self, run: &mut Assessment) -> Result<(), Breach> {
         let ledger = self.ledger.get();
         let (places, stall) = locate(&ledger, SimTime(run.duration().0));
-        let mut undelivered = BTreeMap::<_, u64>::new();
+        let mut undelivered = SortedMap::<_, u64>::new();
         let (mut sent, mut aborted_reads, mut missing) = (0, 0, Vec::<&Entry>::new());
         for (entry, place) in
             ledger.entries.iter().zip(places).filter(|(e, _)| e.status != Status::NotCreated)

@@ -1,12 +1,12 @@
 //! Passes what the applications sent and processed to the log checker, which finds the anomalies of
 //! Jepsen's Kafka workload.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::check::log::{Batch, LogHistory, LogOp, LogRules, LogStep, log};
 use rehearsal_sim::invariant::{Breach, Evidence, Invariant, Monitor, Note, Shared};
 use rehearsal_sim::service::Outcome;
+use rehearsal_sim::sort::CompactSort;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::SimTime;
 
 use super::ledger::{self, Ledger, Status, Waived, index};
@@ -22,7 +22,7 @@ pub(super) const NO_LOG_ANOMALIES: Invariant<Event> = Invariant {
         Box::new(Recorder {
             ledger,
             limit: 0,
-            sends: BTreeMap::new(),
+            sends: SortedMap::new(),
             polls: Vec::new(),
             polled: 0,
         })
@@ -45,7 +45,7 @@ struct Recorder {
     ledger: Shared<Ledger>,
     limit: u64,
     /// By record ID.
-    sends: BTreeMap<u64, LogStep>,
+    sends: SortedMap<u64, LogStep>,
     polls: Vec<Operation>,
     polled: u64,
 }
@@ -89,7 +89,7 @@ impl Recorder {
                 _ => (entry.created, !u32::try_from(id).unwrap_or(0), vec![send], Outcome::Unknown),
             });
         }
-        operations.sort_by_key(|operation| operation.0);
+        operations.compact_sort_by_key(|operation| operation.0);
         let mut history = LogHistory::default();
         for (at, node, steps, outcome) in operations {
             let operation = LogOp::Steps(steps);

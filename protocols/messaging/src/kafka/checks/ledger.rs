@@ -1,11 +1,11 @@
 //! Follows every record from the producing application to the consuming one.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 use rehearsal_sim::invariant::{Ghost, Note};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::service::Outcome;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{SimTime, Span};
 
 use crate::kafka::event::Observed;
@@ -80,7 +80,7 @@ pub(super) struct Partition {
 impl Partition {
     /// The first offset of a transaction without a marker.
     pub(super) fn first_unstable(&self) -> Option<u64> {
-        let mut open = BTreeMap::new();
+        let mut open = SortedMap::new();
         for stored in self.stored.iter().filter(|stored| stored.survives) {
             match stored.transaction {
                 Some(producer) if stored.ids.is_empty() => _ = open.remove(&producer),
@@ -107,10 +107,10 @@ pub(super) struct Waived {
 pub(super) struct Ledger {
     /// By record ID.
     pub(super) entries: Vec<Entry>,
-    pub(super) partitions: BTreeMap<TopicPartition, Partition>,
+    pub(super) partitions: SortedMap<TopicPartition, Partition>,
     pub(super) waived: Waived,
     /// The records in the open transaction of each transactional producer.
-    pub(super) open: BTreeMap<NodeId, Vec<u64>>,
+    pub(super) open: SortedMap<NodeId, Vec<u64>>,
     pub(super) ended: Vec<(Vec<u64>, Outcome<()>)>,
     /// The records sent with `acks = 0`, and when.
     pub(super) unconfirmed: Vec<(SimTime, u64)>,
@@ -121,7 +121,7 @@ pub(super) struct Ledger {
     pub(super) has_consumers: bool,
     pub(super) longest_stall: Span,
     /// By topic and key.
-    pub(super) keys: BTreeMap<u16, Vec<KeyHistory>>,
+    pub(super) keys: SortedMap<u16, Vec<KeyHistory>>,
     deadline: Option<Span>,
 }
 

@@ -1,11 +1,10 @@
 //! The invariants of partition replication.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::authoring::{Checked, Checks, ClusterState};
 use rehearsal_sim::holds;
 use rehearsal_sim::invariant::{Breach, Cluster, Ghost, Invariant, Monitor, Note, Shared, counted};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 
 use crate::kafka::event::Observed;
 use crate::kafka::record::Extent;
@@ -50,7 +49,7 @@ struct History {
 }
 
 struct Histories {
-    partitions: BTreeMap<TopicPartition, History>,
+    partitions: SortedMap<TopicPartition, History>,
     /// The commit that the latest event contradicts.
     contradicted: Option<Commit>,
 }
@@ -115,7 +114,7 @@ impl Watch {
         is_tested: fn(&Event) -> bool,
     ) -> Box<dyn Monitor<Event>> {
         let histories =
-            cluster.ghost(|_| Histories { partitions: BTreeMap::new(), contradicted: None });
+            cluster.ghost(|_| Histories { partitions: SortedMap::new(), contradicted: None });
         counted(unit, is_tested, Watch { cluster: cluster.clone(), histories, is_tested })
     }
 }

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sort::CompactSort;
 
 use crate::kafka::config::Strategy;
 use crate::kafka::{TopicId, TopicPartition};
@@ -106,7 +107,7 @@ fn sticky(members: &[Subscription], partitions: &[TopicPartition]) -> Vec<Vec<To
     let least_loaded = |shares: &[Vec<_>], topic| {
         subscribers(members, topic).min_by_key(|index| shares[*index].len())
     };
-    unowned.sort_by_key(|partition| subscribers(members, partition.topic).count());
+    unowned.compact_sort_by_key(|partition| subscribers(members, partition.topic).count());
     for partition in unowned {
         if let Some(member) = least_loaded(&shares, partition.topic) {
             shares[member].push(partition);

@@ -9,11 +9,13 @@ mod assignor;
 mod fetcher;
 mod membership;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 pub use assignor::{Assignor, Subscription};
 pub use fetcher::Polled;
 pub use membership::GroupMember;
+
+use rehearsal_sim::sorted::SortedMap;
 
 use super::api::Request;
 use super::config::ConsumerConfig;
@@ -33,7 +35,7 @@ pub struct Consumer {
     group: membership::Membership,
     assignor: Option<Assignor>,
     user_data: Vec<u64>,
-    cursors: BTreeMap<TopicPartition, fetcher::Cursor>,
+    cursors: SortedMap<TopicPartition, fetcher::Cursor>,
     /// The partitions with buffered records, oldest first.
     arrivals: Vec<TopicPartition>,
     events: VecDeque<ConsumerEvent>,
@@ -69,7 +71,7 @@ impl Consumer {
             group: Default::default(),
             assignor: None,
             user_data: Vec::new(),
-            cursors: BTreeMap::new(),
+            cursors: SortedMap::new(),
             arrivals: Vec::new(),
             events: VecDeque::new(),
         };

@@ -5,8 +5,10 @@ mod partitioner;
 mod sender;
 mod transaction;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
+
+use rehearsal_sim::sorted::SortedMap;
 
 use super::api::Request;
 use super::config::{Acks, ProducerConfig};
@@ -28,8 +30,8 @@ pub struct Producer {
     transaction: Option<Transaction>,
     /// Records that wait for the first metadata.
     unrouted: Vec<(TopicId, Option<u16>, Record)>,
-    sticky: BTreeMap<TopicId, partitioner::Sticky>,
-    partitions: BTreeMap<TopicPartition, accumulator::Accumulator>,
+    sticky: SortedMap<TopicId, partitioner::Sticky>,
+    partitions: SortedMap<TopicPartition, accumulator::Accumulator>,
     /// The number of records that are neither acknowledged nor failed.
     buffered: u64,
     events: VecDeque<ProducerEvent>,
@@ -89,8 +91,8 @@ impl Producer {
             id: picks_id.then(|| ProducerId { id: fx.pick(u64::MAX), epoch: 0 }),
             transaction: transactional_id.map(Transaction::new),
             unrouted: Vec::new(),
-            sticky: BTreeMap::new(),
-            partitions: BTreeMap::new(),
+            sticky: SortedMap::new(),
+            partitions: SortedMap::new(),
             buffered: 0,
             events: transactional_id
                 .is_none()

@@ -1,7 +1,8 @@
 //! The producer's side of a transaction. It has one request to a coordinator in flight at a time.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
+use rehearsal_sim::sorted::SortedSet;
 use rehearsal_sim::time::{LocalTime, Span};
 
 use super::{Producer, ProducerEvent};
@@ -17,7 +18,7 @@ const CONCURRENT_BACKOFF: Span = Span::millis(20);
 pub(super) struct Transaction {
     pub(super) id: u64,
     /// The partitions that the coordinator has added. Only these may be written.
-    pub(super) added: BTreeSet<TopicPartition>,
+    pub(super) added: SortedSet<TopicPartition>,
     pub(super) is_started: bool,
     pub(super) has_failed_batch: bool,
     has_failed_offsets: bool,

@@ -2,10 +2,9 @@
 //!
 //! Cost: one number for every element that was handed out.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 
 use crate::work_queue::Event;
 
@@ -17,7 +16,7 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
         counted(
             "deliveries",
             |event| matches!(event, Event::HandedOut { .. }),
-            HandedOutOnce { cluster: cluster.clone(), to: BTreeMap::new() },
+            HandedOutOnce { cluster: cluster.clone(), to: SortedMap::new() },
         )
     },
 };
@@ -25,7 +24,7 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
 struct HandedOutOnce {
     cluster: Cluster,
     /// Who got it.
-    to: BTreeMap<u64, NodeId>,
+    to: SortedMap<u64, NodeId>,
 }
 
 impl Monitor<Event> for HandedOutOnce {

@@ -1,10 +1,10 @@
 //! The end-to-end guarantees. They are evaluated when the run ends, so that a violation has totals.
 
-use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Invariant, Monitor, Note, Shared};
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::SimTime;
 
 use super::ledger::{Count, Ledger, Outcome};
@@ -65,7 +65,7 @@ impl Monitor<Event> for AtEnd {
 }
 
 fn report_outcomes(ledger: &Ledger, run: &mut Assessment) {
-    let mut totals = BTreeMap::<Outcome, u64>::new();
+    let mut totals = SortedMap::<Outcome, u64>::new();
     ledger.outcomes().for_each(|(_, outcome)| *totals.entry(outcome).or_default() += 1);
     run.set_metric("sent", totals.values().sum());
     run.set_metric("output_stall_ns", ledger.longest_stall(SimTime::ZERO + run.duration()));

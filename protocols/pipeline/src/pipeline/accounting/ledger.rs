@@ -3,11 +3,10 @@
 //! The pipeline preserves order within a partition and key. An acknowledged record is therefore
 //! lost, rather than in flight, once a later one has overtaken it.
 
-use std::collections::BTreeMap;
-
 use rehearsal_protocols_streaming::windowing::EventTime;
 use rehearsal_sim::invariant::{Ghost, Note};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::SimTime;
 
 use super::{Event, Guarantees};
@@ -97,17 +96,17 @@ pub(super) struct Count {
 #[derive(Debug, Default)]
 pub(super) struct Ledger {
     pub(super) guarantees: Guarantees,
-    pub(super) counts: BTreeMap<Row, Count>,
-    records: BTreeMap<u64, RecordEntry>,
+    pub(super) counts: SortedMap<Row, Count>,
+    records: SortedMap<u64, RecordEntry>,
     /// The highest offset that the job read from each partition.
-    read_offsets: BTreeMap<u16, u64>,
+    read_offsets: SortedMap<u16, u64>,
     /// The highest record ID that it read from each partition and producer.
-    read_ids: BTreeMap<(u16, NodeId), u64>,
+    read_ids: SortedMap<(u16, NodeId), u64>,
     /// The highest delivered offset of each input partition and row.
-    delivered_offsets: BTreeMap<(u16, Row), u64>,
+    delivered_offsets: SortedMap<(u16, Row), u64>,
 }
 
-fn raise<K: Ord>(maxima: &mut BTreeMap<K, u64>, key: K, value: u64) {
+fn raise<K: Ord>(maxima: &mut SortedMap<K, u64>, key: K, value: u64) {
     let max = maxima.entry(key).or_default();
     *max = value.max(*max);
 }
@@ -190,8 +189,8 @@ impl Ledger {
 
     /// The longest time in which records of one [`Scope`] were in flight and consumers received none.
     pub(super) fn longest_stall(&self, end: SimTime) -> u64 {
-        let mut journeys = BTreeMap::<_, Vec<_>>::new();
-        let mut output_of_key = BTreeMap::new();
+        let mut journeys = SortedMap::<_, Vec<_>>::new();
+        let mut output_of_key = SortedMap::new();
         for (id, record) in &self.records {
             let input = record.read.map(|read| read.0).or(record.acked.map(|acked| acked.0));
             for item in &record.items {

@@ -1,9 +1,10 @@
 //! Ordered channels between subtasks, with credit-based flow control.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use rehearsal_protocols_streaming::windowing::EventTime;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 
 use crate::pipeline::job::Items;
 use crate::pipeline::{Fx, Message};
@@ -35,7 +36,7 @@ pub(super) struct Channel {
     sent: VecDeque<Element>,
     credited: u64,
     stalled_ticks: u32,
-    received: BTreeMap<u64, Element>,
+    received: SortedMap<u64, Element>,
     consumed: u64,
     /// Whether the input waits for barrier alignment.
     pub(super) is_blocked: bool,

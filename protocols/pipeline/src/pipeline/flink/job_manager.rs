@@ -1,10 +1,10 @@
 //! The Flink coordinator: deploys subtasks, completes checkpoints and restarts the job.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rehearsal_protocols_streaming::dataflow::restarts::Restarts;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::{SortedMap, SortedSet};
 use rehearsal_sim::time::LocalTime;
 use rehearsal_sim::view::View;
 
@@ -20,10 +20,10 @@ pub(crate) struct JobManager {
     is_backing_off: bool,
     deployment: Option<Arc<Deployment>>,
     /// Workers whose subtasks are not running yet.
-    starting: BTreeSet<NodeId>,
+    starting: SortedSet<NodeId>,
     is_checkpoint_due: bool,
     /// The start of the checkpoint in progress, and the snapshots received for it.
-    pending: Option<(LocalTime, BTreeMap<usize, Arc<Snapshot>>)>,
+    pending: Option<(LocalTime, SortedMap<usize, Arc<Snapshot>>)>,
 }
 
 impl JobManager {
@@ -39,7 +39,7 @@ impl JobManager {
             restarts: Restarts::new(fx.now()),
             is_backing_off: false,
             deployment: None,
-            starting: BTreeSet::new(),
+            starting: SortedSet::new(),
             is_checkpoint_due: false,
             pending: None,
         }
@@ -58,7 +58,7 @@ impl JobManager {
         fx.rewrite(vec![Stored::Flink(self.metadata.clone())]);
     }
 
-    fn deployed_workers(&self) -> BTreeSet<NodeId> {
+    fn deployed_workers(&self) -> SortedSet<NodeId> {
         self.deployment
             .iter()
             .flat_map(|deployment| &deployment.workers)
@@ -210,7 +210,7 @@ impl Application for JobManager {
             self.fail(fx);
         } else if self.is_checkpoint_due && self.pending.is_none() && self.starting.is_empty() {
             self.is_checkpoint_due = false;
-            self.pending = Some((fx.now(), BTreeMap::new()));
+            self.pending = Some((fx.now(), SortedMap::new()));
             self.stage("in progress", fx);
             self.trigger(fx);
         }

@@ -9,11 +9,11 @@ mod sink;
 mod subtask;
 mod task_manager;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rehearsal_protocols_messaging::kafka::{Offsets, TopicPartition};
 use rehearsal_protocols_streaming::windowing::EventTime;
+use rehearsal_sim::sorted::SortedMap;
 
 pub(crate) use channel::{ChannelId, Element};
 pub(crate) use job_manager::JobManager;
@@ -25,7 +25,7 @@ use super::membership::Process;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct SourceState {
     offsets: Offsets,
-    max_times: BTreeMap<TopicPartition, EventTime>,
+    max_times: SortedMap<TopicPartition, EventTime>,
 }
 
 /// One subtask's part of a checkpoint.

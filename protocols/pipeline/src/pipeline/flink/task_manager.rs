@@ -1,9 +1,8 @@
 //! A Flink worker.
 
-use std::collections::BTreeMap;
-
 use rehearsal_protocols_messaging::kafka::ClientInput;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::view::View;
 
 use super::Deployment;
@@ -18,7 +17,7 @@ pub(crate) struct TaskManager {
     clients: Clients,
     processor: Processor,
     attempt: u64,
-    subtasks: BTreeMap<usize, Subtask>,
+    subtasks: SortedMap<usize, Subtask>,
 }
 
 impl TaskManager {
@@ -58,7 +57,7 @@ impl TaskManager {
     }
 
     pub(crate) fn view(&self, view: &mut View) {
-        view.field("subtasks", format_args!("{:?}", self.subtasks.keys()));
+        view.field("subtasks", format_args!("{:?}", Vec::from_iter(self.subtasks.keys())));
         view.field(
             "rows",
             self.subtasks.values().map(|subtask| subtask.aggregator.entries()).sum::<usize>(),

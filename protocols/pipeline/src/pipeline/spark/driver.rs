@@ -1,11 +1,11 @@
 //! The Spark driver: plans batches, schedules their tasks and commits them.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rehearsal_protocols_messaging::kafka::{ClientInput, Offsets};
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{LocalTime, Span};
 use rehearsal_sim::view::View;
 
@@ -39,7 +39,7 @@ pub(crate) struct Driver {
     oldest_id: u64,
     started: Option<LocalTime>,
     /// The running batch's tasks by index: first the maps, then the reduces.
-    attempts: BTreeMap<usize, Attempt>,
+    attempts: SortedMap<usize, Attempt>,
     receiver: Option<(u64, Process)>,
     next_block: u64,
 }

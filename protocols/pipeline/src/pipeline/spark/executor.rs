@@ -1,12 +1,12 @@
 //! A Spark executor: runs tasks and serves the shuffle output of its map tasks from memory.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rehearsal_protocols_messaging::kafka::{ClientInput, Offsets};
 use rehearsal_protocols_streaming::dataflow::operator::State;
 use rehearsal_protocols_streaming::windowing::EventTime;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::view::View;
 
 use super::Task;
@@ -20,7 +20,7 @@ enum Phase {
     Reading(Reader, Vec<Item>),
     Mapped(Items),
     /// Shuffle blocks by map task, each with that task's highest event time.
-    Fetching(BTreeMap<u64, (Items, EventTime)>),
+    Fetching(SortedMap<u64, (Items, EventTime)>),
     Computing(Items, EventTime),
     Flushing(Arc<Aggregator>),
     Reduced(Arc<Aggregator>),
@@ -31,7 +31,7 @@ pub(crate) struct Executor {
     clients: Clients,
     processor: Processor,
     writer: Option<Writer>,
-    tasks: BTreeMap<u64, (Arc<Task>, Phase)>,
+    tasks: SortedMap<u64, (Arc<Task>, Phase)>,
     oldest_id: u64,
     receiver_id: Option<u64>,
     receiver: Option<Receiver>,
@@ -53,11 +53,11 @@ impl Executor {
         let phase = match (self.tasks.remove(&id), &*task) {
             (Some((_, phase)), _) => phase,
             (None, Task::MapRange(partition, range)) => Phase::Reading(
-                self.clients.read_from(&Offsets::from([(*partition, range.start)]), fx),
+                self.clients.read_from(&Offsets::from_iter([(*partition, range.start)]), fx),
                 Vec::new(),
             ),
             (None, Task::MapBlock(items)) => Phase::Mapped(items.clone()),
-            (None, Task::Reduce { .. }) => Phase::Fetching(BTreeMap::new()),
+            (None, Task::Reduce { .. }) => Phase::Fetching(SortedMap::new()),
         };
         if let (Task::Reduce { partition, maps, .. }, Phase::Fetching(blocks)) = (&*task, &phase) {
             for &(map, executor) in maps.iter().filter(|(map, _)| !blocks.contains_key(map)) {

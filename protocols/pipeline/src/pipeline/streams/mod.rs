@@ -7,12 +7,11 @@
 mod assignor;
 mod store;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use rehearsal_protocols_messaging::kafka::{
     ClientInput, ConsumerEvent, Offsets, Polled, TopicPartition,
 };
 use rehearsal_sim::mutant;
+use rehearsal_sim::sorted::{SortedMap, SortedSet};
 use rehearsal_sim::time::LocalTime;
 use rehearsal_sim::view::View;
 
@@ -28,8 +27,8 @@ pub(crate) struct Instance {
     processor: Processor,
     reader: Reader,
     writer: Writer,
-    tasks: BTreeSet<TopicPartition>,
-    stores: BTreeMap<u16, Store>,
+    tasks: SortedSet<TopicPartition>,
+    stores: SortedMap<u16, Store>,
     uncommitted: Offsets,
     is_commit_due: bool,
     /// The commit in progress and its start. Processing pauses meanwhile.

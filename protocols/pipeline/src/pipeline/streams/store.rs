@@ -1,6 +1,5 @@
 //! An in-memory state store with its record cache, suppression buffer and changelog.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rehearsal_protocols_common::digest::mix;
@@ -9,6 +8,7 @@ use rehearsal_protocols_streaming::dataflow::operator::Out;
 use rehearsal_protocols_streaming::dataflow::record::Record;
 use rehearsal_protocols_streaming::windowing::EventTime;
 use rehearsal_sim::mutant;
+use rehearsal_sim::sorted::{SortedMap, SortedSet};
 use rehearsal_sim::time::LocalTime;
 
 use crate::pipeline::clients::{Clients, Reader, Writer};
@@ -24,9 +24,9 @@ const DELETED: i64 = 0;
 pub(super) struct Store {
     changelog: TopicPartition,
     aggregator: Aggregator,
-    pub(super) counts: BTreeMap<Row, i64>,
+    pub(super) counts: SortedMap<Row, i64>,
     /// Rows whose latest count is only in the cache.
-    dirty: BTreeSet<Row>,
+    dirty: SortedSet<Row>,
     stream_time: EventTime,
     /// Reads the changelog until the store becomes active.
     reader: Option<Reader>,
@@ -42,10 +42,10 @@ impl Store {
         Store {
             changelog,
             aggregator: Aggregator::new(fx),
-            counts: BTreeMap::new(),
-            dirty: BTreeSet::new(),
+            counts: SortedMap::new(),
+            dirty: SortedSet::new(),
             stream_time: EventTime::MIN,
-            reader: Some(clients.read_from(&Offsets::from([(changelog, 0)]), fx)),
+            reader: Some(clients.read_from(&Offsets::from_iter([(changelog, 0)]), fx)),
             assigned: None,
             end_request: None,
             end_offset: None,
@@ -144,7 +144,7 @@ impl Store {
             return;
         }
         let (config, dirty) = (fx.config(), std::mem::take(&mut self.dirty));
-        let mut closed = BTreeSet::new();
+        let mut closed = SortedSet::new();
         if config.job.window.is_some() {
             closed.extend(
                 self.counts
@@ -160,7 +160,8 @@ impl Store {
         for row in &closed {
             self.counts.remove(row);
         }
-        let changes = dirty.union(&closed).map(|row| self.change(*row)).collect();
+        let changed: SortedSet<Row> = dirty.into_iter().chain(closed).collect();
+        let changes = changed.iter().map(|row| self.change(*row)).collect();
         clients.send(writer, self.changelog.topic, Some(self.changelog.partition), changes, fx);
     }
 

@@ -2,10 +2,9 @@
 //!
 //! Cost: one set of numbers for every client.
 
-use std::collections::BTreeSet;
-
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedSet;
 
 use crate::counter::Event;
 
@@ -17,7 +16,7 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
         counted(
             "requests",
             |event| matches!(event, Event::Counted { .. }),
-            CountedOnce { cluster: cluster.clone(), seen: BTreeSet::new() },
+            CountedOnce { cluster: cluster.clone(), seen: SortedSet::new() },
         )
     },
 };
@@ -25,7 +24,7 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
 struct CountedOnce {
     cluster: Cluster,
     /// By client and number.
-    seen: BTreeSet<(NodeId, u64)>,
+    seen: SortedSet<(NodeId, u64)>,
 }
 
 impl Monitor<Event> for CountedOnce {

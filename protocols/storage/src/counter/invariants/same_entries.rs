@@ -2,10 +2,9 @@
 //!
 //! Cost: two numbers for every entry.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 
 use crate::counter::Event;
 
@@ -17,7 +16,7 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
         counted(
             "appended entries",
             |event| matches!(event, Event::Appended { .. }),
-            SameEntries { cluster: cluster.clone(), at: BTreeMap::new() },
+            SameEntries { cluster: cluster.clone(), at: SortedMap::new() },
         )
     },
 };
@@ -25,7 +24,7 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
 struct SameEntries {
     cluster: Cluster,
     /// By index: whose request, and who had it first.
-    at: BTreeMap<u64, (NodeId, u64, NodeId)>,
+    at: SortedMap<u64, (NodeId, u64, NodeId)>,
 }
 
 impl Monitor<Event> for SameEntries {

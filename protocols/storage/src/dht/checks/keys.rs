@@ -1,10 +1,9 @@
 //! Tracks the copies of every key.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Monitor, Note};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::SimTime;
 
 use crate::dht::Event;
@@ -20,7 +19,7 @@ struct Key {
 
 struct Keys {
     cluster: Cluster,
-    keys: BTreeMap<u64, Key>,
+    keys: SortedMap<u64, Key>,
     crashes: Vec<u32>,
     discarded: u64,
     missed_reads: u64,
@@ -30,7 +29,7 @@ pub(super) fn monitor(cluster: &Cluster) -> Box<dyn Monitor<Event>> {
     let crashes = vec![0; cluster.voters];
     Box::new(Keys {
         cluster: cluster.clone(),
-        keys: BTreeMap::new(),
+        keys: SortedMap::new(),
         crashes,
         discarded: 0,
         missed_reads: 0,

@@ -1,10 +1,9 @@
 //! Compares lookup results and successor pointers with the true membership.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Monitor, Note};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::SimTime;
 
 use crate::dht::Event;
@@ -12,7 +11,7 @@ use crate::dht::config::Algorithm;
 
 struct Lookups {
     cluster: Cluster,
-    members: BTreeMap<u64, NodeId>,
+    members: SortedMap<u64, NodeId>,
     ids: Vec<u64>,
     /// Each Chord node's successor, which is the node itself if it knows no other.
     successors: Vec<Option<NodeId>>,
@@ -26,7 +25,7 @@ struct Lookups {
 pub(super) fn monitor(cluster: &Cluster) -> Box<dyn Monitor<Event>> {
     Box::new(Lookups {
         cluster: cluster.clone(),
-        members: BTreeMap::new(),
+        members: SortedMap::new(),
         ids: vec![0; cluster.voters],
         successors: vec![None; cluster.voters],
         has_churned: false,

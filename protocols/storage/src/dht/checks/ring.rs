@@ -3,10 +3,9 @@
 //! A node is stable if it has never rejoined or been evicted. If the first stable node in every list
 //! is the next stable node clockwise, there is one ordered ring and every member leads to it.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Monitor, Note};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::SimTime;
 
 use crate::dht::Event;
@@ -14,7 +13,7 @@ use crate::dht::Event;
 struct Ring {
     cluster: Cluster,
     ids: Vec<u64>,
-    nodes: BTreeMap<u64, NodeId>,
+    nodes: SortedMap<u64, NodeId>,
     is_stable: Vec<bool>,
     /// The longest sequence of adjacent unstable nodes.
     longest_gap: usize,
@@ -28,7 +27,7 @@ pub(super) fn monitor(cluster: &Cluster) -> Box<dyn Monitor<Event>> {
     Box::new(Ring {
         cluster: cluster.clone(),
         ids: vec![0; cluster.voters],
-        nodes: BTreeMap::new(),
+        nodes: SortedMap::new(),
         is_stable: vec![true; cluster.voters],
         longest_gap: 0,
         has_split: false,

@@ -1,10 +1,9 @@
 //! The HDFS client, used by the workload and by tasks: reads, write pipelines and NameNode failover.
 
-use std::collections::BTreeMap;
-
 use rehearsal_protocols_common::digest::mix;
 use rehearsal_sim::protocol::{Input, NodeId};
 use rehearsal_sim::service::Outcome;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::Span;
 
 use super::{Block, PACKETS, Packet, Request, Response};
@@ -46,7 +45,7 @@ struct Operation {
 pub(crate) struct Client {
     /// The first is presumed active.
     namenodes: Vec<NodeId>,
-    operations: BTreeMap<u64, Operation>,
+    operations: SortedMap<u64, Operation>,
     started: u64,
 }
 
@@ -55,7 +54,7 @@ type Ended = Option<Outcome<()>>;
 
 impl Client {
     pub(crate) fn new(namenodes: Vec<NodeId>) -> Client {
-        Client { namenodes, operations: BTreeMap::new(), started: 0 }
+        Client { namenodes, operations: SortedMap::new(), started: 0 }
     }
 
     pub(crate) fn read(&mut self, caller: u64, locate: Request, fx: &mut Fx<'_>) {

@@ -1,10 +1,9 @@
 //! A DataNode stores replicas, relays write pipelines and reports to every NameNode.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::authoring::disk::restore;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::{Input, NodeId, Survivor};
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{LocalTime, Span};
 use rehearsal_sim::view::View;
 
@@ -32,7 +31,7 @@ pub(crate) struct DataNode {
     /// `None` if the disk has lost its initial replicas.
     initial: Option<Layout>,
     /// Changes since the start. A deleted replica has no packets, and keeps its stamp as a fence.
-    replicas: BTreeMap<BlockId, Block>,
+    replicas: SortedMap<BlockId, Block>,
     relays: Vec<Relay>,
     namenodes: Vec<NodeId>,
     /// Counts incremental reports, so that a NameNode can detect a lost one.
@@ -56,7 +55,7 @@ impl DataNode {
             fx.count("volume_failures", 1);
         }
         let initial = matches!(records.first(), Some(Record::Input)).then_some(layout);
-        let mut replicas = BTreeMap::new();
+        let mut replicas = SortedMap::new();
         for record in records {
             if let Record::Replica(replica) = record {
                 replicas.insert(replica.id, *replica);

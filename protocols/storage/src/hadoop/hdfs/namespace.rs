@@ -1,8 +1,7 @@
 //! Files, blocks and leases: the state that a NameNode rebuilds from the edit log.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::LocalTime;
 
 use super::{Block, BlockId};
@@ -34,8 +33,8 @@ pub(super) struct Namespace {
     pub(super) blocks: Vec<Block>,
     pub(super) leases: Vec<Lease>,
     /// The block that each client operation was given.
-    pub(super) retry_cache: BTreeMap<u64, BlockId>,
-    last_blocks: BTreeMap<u64, BlockId>,
+    pub(super) retry_cache: SortedMap<u64, BlockId>,
+    last_blocks: SortedMap<u64, BlockId>,
 }
 
 impl Namespace {

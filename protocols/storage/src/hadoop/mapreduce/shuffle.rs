@@ -3,6 +3,7 @@
 use rehearsal_protocols_common::digest::mix;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sort::CompactSort;
 use rehearsal_sim::time::LocalTime;
 
 use super::words::{self, Counts};
@@ -52,7 +53,7 @@ impl Shuffle {
         self.queue = available.filter(|(map, _)| !self.is_merged[*map as usize]).collect();
         // Each reduce task visits the hosts in a different order.
         let seed = mix(0, attempt.id) | 1;
-        self.queue.sort_by_key(|(_, host)| seed.wrapping_mul(u64::from(host.0) + 1));
+        self.queue.compact_sort_by_key(|(_, host)| seed.wrapping_mul(u64::from(host.0) + 1));
     }
 
     /// Starts fetches, at most one for each host.

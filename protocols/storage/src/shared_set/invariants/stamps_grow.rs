@@ -2,10 +2,9 @@
 //!
 //! Cost: one stamp for every element and server.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 
 use crate::shared_set::{Event, Stamp};
 
@@ -18,14 +17,14 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
         counted(
             "writes",
             |event| matches!(event, Event::Stored { .. }),
-            StampsGrow { cluster: cluster.clone(), of: BTreeMap::new() },
+            StampsGrow { cluster: cluster.clone(), of: SortedMap::new() },
         )
     },
 };
 
 struct StampsGrow {
     cluster: Cluster,
-    of: BTreeMap<(NodeId, u64), Stamp>,
+    of: SortedMap<(NodeId, u64), Stamp>,
 }
 
 impl Monitor<Event> for StampsGrow {

@@ -6,10 +6,11 @@
 //! An observer sees all processes at one moment, as none of them can. Cost: a few numbers for each channel
 //! and snapshot under way.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use rehearsal_sim::invariant::{Ghost, Note};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::{SortedMap, SortedSet};
 
 use crate::chandy_lamport::{Cut, Event};
 
@@ -17,16 +18,16 @@ use crate::chandy_lamport::{Cut, Event};
 #[derive(Debug, Default)]
 pub(super) struct Books {
     /// By process: how many of its events are safe, and those that are not.
-    open: BTreeMap<NodeId, (u64, VecDeque<Event>)>,
+    open: SortedMap<NodeId, (u64, VecDeque<Event>)>,
     /// What has become safe just now, of one process.
     told: Vec<Event>,
     channels: Channels,
     /// By snapshot and process: its channels when it recorded its state.
-    cuts: BTreeMap<Cut, BTreeMap<NodeId, Channels>>,
+    cuts: SortedMap<Cut, SortedMap<NodeId, Channels>>,
 }
 
 /// By sender and receiver.
-type Channels = BTreeMap<(NodeId, NodeId), Channel>;
+type Channels = SortedMap<(NodeId, NodeId), Channel>;
 
 /// One channel at one moment, by the numbers of its payments.
 #[derive(Clone, Debug, Default)]
@@ -35,7 +36,7 @@ struct Channel {
     sent: u64,
     /// The greatest that has come.
     heard: u64,
-    under_way: BTreeSet<u64>,
+    under_way: SortedSet<u64>,
 }
 
 impl Books {
@@ -53,7 +54,7 @@ impl Books {
         &self,
         cut: Cut,
         (from, to): (NodeId, NodeId),
-    ) -> Option<BTreeSet<u64>> {
+    ) -> Option<SortedSet<u64>> {
         let (sent, _) = self.ends(cut, (from, to))?;
         let receiver = self.cuts.get(&cut)?.get(&to)?.get(&(from, to));
         let under_way = receiver.into_iter().flat_map(|of| &of.under_way).copied();

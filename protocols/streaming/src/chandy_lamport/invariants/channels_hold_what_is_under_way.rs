@@ -3,9 +3,8 @@
 //!
 //! Cost: a comparison for each channel that is recorded.
 
-use std::collections::BTreeSet;
-
 use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Invariant, Monitor, Note, Shared};
+use rehearsal_sim::sorted::SortedSet;
 
 use super::books::Books;
 use crate::chandy_lamport::Event;
@@ -36,7 +35,7 @@ impl Monitor<Event> for ChannelsHoldWhatIsUnderWay {
         for event in books.told() {
             let Event::ChannelRecorded { cut, from, payments } = event else { continue };
             self.checked += 1;
-            let recorded: BTreeSet<u64> = payments.iter().map(|money| money.number).collect();
+            let recorded: SortedSet<u64> = payments.iter().map(|money| money.number).collect();
             // The marker comes from a process that has recorded its state, or something is very wrong.
             let under_way = books.under_way(*cut, (*from, note.node)).unwrap_or_default();
             if recorded != under_way {

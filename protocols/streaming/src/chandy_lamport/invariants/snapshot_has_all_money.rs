@@ -2,9 +2,8 @@
 //!
 //! Cost: one sum for each snapshot under way.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Invariant, Monitor, Note, Shared};
+use rehearsal_sim::sorted::SortedMap;
 
 use super::books::Books;
 use crate::chandy_lamport::{Cut, Event};
@@ -21,7 +20,7 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
             books,
             checked: 0,
             there_is: 0,
-            recorded: BTreeMap::new(),
+            recorded: SortedMap::new(),
         })
     },
 };
@@ -31,7 +30,7 @@ struct SnapshotHasAllMoney {
     books: Shared<Books>,
     checked: u64,
     there_is: u64,
-    recorded: BTreeMap<Cut, u64>,
+    recorded: SortedMap<Cut, u64>,
 }
 
 impl Monitor<Event> for SnapshotHasAllMoney {

@@ -5,10 +5,9 @@
 //! Jobs that ask for at-least-once only promise that nothing is missing: there the receiver may have heard
 //! more. Cost: two numbers for each end of a channel and checkpoint under way.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 
 use crate::dataflow::Event;
 use crate::dataflow::record::Books;
@@ -19,7 +18,7 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
          each channel match",
     citation: "Chandy & Lamport 1985, \"Distributed Snapshots\", section 2",
     new: |cluster| {
-        let (cluster, cuts) = (cluster.clone(), BTreeMap::new());
+        let (cluster, cuts) = (cluster.clone(), SortedMap::new());
         counted(
             "checkpoints",
             |event| matches!(event, Event::Complete { .. }),
@@ -33,12 +32,12 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
 struct Cut {
     tasks: usize,
     /// By channel: what was fed, and what was heard. The world outside says nothing.
-    channels: BTreeMap<usize, (Books, Option<Books>)>,
+    channels: SortedMap<usize, (Books, Option<Books>)>,
 }
 
 struct ConsistentCut {
     cluster: Cluster,
-    cuts: BTreeMap<u64, Cut>,
+    cuts: SortedMap<u64, Cut>,
     /// The newest that is complete, and the coordinator that told of it.
     newest: Option<(NodeId, u64)>,
 }

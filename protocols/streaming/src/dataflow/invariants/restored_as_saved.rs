@@ -4,9 +4,8 @@
 //!
 //! Cost: a few numbers for each operator and checkpoint under way.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::invariant::{Breach, Invariant, Monitor, Note, counted};
+use rehearsal_sim::sorted::SortedMap;
 
 use crate::dataflow::Event;
 use crate::windowing::EventTime;
@@ -19,7 +18,7 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
         counted(
             "restored tasks",
             |event| matches!(event, Event::Restored { .. }),
-            RestoredAsSaved { saved: BTreeMap::new(), restored: BTreeMap::new() },
+            RestoredAsSaved { saved: SortedMap::new(), restored: SortedMap::new() },
         )
     },
 };
@@ -49,9 +48,9 @@ impl Whole {
 
 struct RestoredAsSaved {
     /// By checkpoint and operator.
-    saved: BTreeMap<(u64, usize), Whole>,
+    saved: SortedMap<(u64, usize), Whole>,
     /// By attempt and operator.
-    restored: BTreeMap<(u64, usize), Whole>,
+    restored: SortedMap<(u64, usize), Whole>,
 }
 
 impl Monitor<Event> for RestoredAsSaved {

@@ -3,9 +3,8 @@
 //!
 //! Cost: a look at all inputs of a task for each watermark that it hears.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::invariant::{Breach, Invariant, Monitor, Note, counted};
+use rehearsal_sim::sorted::SortedMap;
 
 use crate::dataflow::Event;
 use crate::windowing::EventTime;
@@ -14,12 +13,12 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
     name: "watermark_is_the_least",
     sentence: "a task's watermark is the minimum over its non-idle inputs, and never decreases",
     citation: "Akidau et al. 2021, \"Watermarks in Stream Processing Systems\", PVLDB 14(12), section 3",
-    new: |_| counted("watermarks", |_| true, WatermarkIsTheLeast { passed: BTreeMap::new() }),
+    new: |_| counted("watermarks", |_| true, WatermarkIsTheLeast { passed: SortedMap::new() }),
 };
 
 struct WatermarkIsTheLeast {
     /// By task: its attempt, and its watermark.
-    passed: BTreeMap<usize, (u64, EventTime)>,
+    passed: SortedMap<usize, (u64, EventTime)>,
 }
 
 impl Monitor<Event> for WatermarkIsTheLeast {

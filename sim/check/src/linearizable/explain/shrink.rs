@@ -5,6 +5,7 @@
 //! have an order if it were not for the culprit, and if it were not for real time.
 
 use rehearsal_core::service::Outcome;
+use rehearsal_core::sort::CompactSort;
 use rehearsal_core::time::SimTime;
 
 use super::super::Budget;
@@ -102,10 +103,10 @@ impl Shrinker<'_> {
             .filter(|&i| units[i] != own)
             .map(|i| (called.abs_diff(self.calls[i].end), units[i]))
             .collect();
-        others.sort();
+        others.compact_sort();
         let mut members: Vec<(usize, usize)> =
             units.iter().enumerate().map(|(i, unit)| (*unit, i)).collect();
-        members.sort();
+        members.compact_sort();
         let mut tried = Vec::new();
         for (_, unit) in others {
             if tried.contains(&unit) {
@@ -119,7 +120,7 @@ impl Shrinker<'_> {
             let to = members.partition_point(|member| member.0 <= unit);
             let mut part: Vec<usize> = members[from..to].iter().map(|member| member.1).collect();
             part.extend(&alone);
-            part.sort();
+            part.compact_sort();
             if self.is_culprit_to_blame(&part) {
                 return Some(part);
             }
@@ -131,7 +132,7 @@ impl Shrinker<'_> {
     fn drop_units(&mut self, units: &[usize], mut part: Vec<usize>) -> Vec<usize> {
         let own = units[self.culprit];
         let mut left: Vec<usize> = part.iter().map(|&i| units[i]).filter(|&u| u != own).collect();
-        left.sort();
+        left.compact_sort();
         left.dedup();
         let mut size = left.len().div_ceil(2);
         while size > 0 && !left.is_empty() {

@@ -2,10 +2,9 @@
 //! steps that all causes are made of: from an event of a process to its next, and from a message's sender to
 //! its receiver.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 
 use crate::lessons::clocks::{Event, Place};
 
@@ -17,7 +16,7 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
         counted(
             "received messages",
             |event| matches!(event, Event::Happened { cause: Some(_), .. }),
-            CausesComeFirst { cluster: cluster.clone(), latest: BTreeMap::new() },
+            CausesComeFirst { cluster: cluster.clone(), latest: SortedMap::new() },
         )
     },
 };
@@ -25,7 +24,7 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
 struct CausesComeFirst {
     cluster: Cluster,
     /// The place of each process's last event.
-    latest: BTreeMap<NodeId, Place>,
+    latest: SortedMap<NodeId, Place>,
 }
 
 impl Monitor<Event> for CausesComeFirst {

@@ -3,10 +3,9 @@
 //!
 //! Cost: a vector for each event of the run, which is kept to its end.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 
 use crate::lessons::clocks::{Event, Moment};
 
@@ -16,16 +15,16 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
     citation: "Mattern 1989, Virtual Time and Global States of Distributed Systems, section 5",
     new: |cluster| {
         let cluster = cluster.clone();
-        Box::new(VectorsTellThePast { cluster, latest: BTreeMap::new(), pasts: BTreeMap::new() })
+        Box::new(VectorsTellThePast { cluster, latest: SortedMap::new(), pasts: SortedMap::new() })
     },
 };
 
 struct VectorsTellThePast {
     cluster: Cluster,
     /// What each process's last event depends on, itself included.
-    latest: BTreeMap<NodeId, Vec<u64>>,
+    latest: SortedMap<NodeId, Vec<u64>>,
     /// The same of every event.
-    pasts: BTreeMap<Moment, Vec<u64>>,
+    pasts: SortedMap<Moment, Vec<u64>>,
 }
 
 impl Monitor<Event> for VectorsTellThePast {

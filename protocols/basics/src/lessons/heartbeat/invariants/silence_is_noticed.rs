@@ -3,10 +3,9 @@
 //!
 //! Cost: a look at all servers of a watcher for each of its events.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{LocalTime, Span};
 
 use crate::lessons::heartbeat::Event;
@@ -19,7 +18,7 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
         counted(
             "heartbeats",
             |event| matches!(event, Event::Heard { .. }),
-            SilenceIsNoticed { cluster: cluster.clone(), trusted: BTreeMap::new() },
+            SilenceIsNoticed { cluster: cluster.clone(), trusted: SortedMap::new() },
         )
     },
 };
@@ -27,7 +26,7 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
 struct SilenceIsNoticed {
     cluster: Cluster,
     /// Whom each watcher trusts.
-    trusted: BTreeMap<NodeId, BTreeMap<NodeId, Trust>>,
+    trusted: SortedMap<NodeId, SortedMap<NodeId, Trust>>,
 }
 
 /// For how long a watcher trusts a server.

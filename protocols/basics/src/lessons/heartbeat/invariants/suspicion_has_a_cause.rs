@@ -1,9 +1,8 @@
 //! Nobody is suspected who was heard a moment ago. That the suspicion is right nobody can promise.
 
-use std::collections::BTreeMap;
-
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::LocalTime;
 
 use crate::lessons::heartbeat::Event;
@@ -16,7 +15,7 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
         counted(
             "suspicions",
             |event| matches!(event, Event::Suspects { .. }),
-            SuspicionHasACause { cluster: cluster.clone(), until: BTreeMap::new() },
+            SuspicionHasACause { cluster: cluster.clone(), until: SortedMap::new() },
         )
     },
 };
@@ -24,7 +23,7 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
 struct SuspicionHasACause {
     cluster: Cluster,
     /// Until when each watcher waits for each server.
-    until: BTreeMap<(NodeId, NodeId), LocalTime>,
+    until: SortedMap<(NodeId, NodeId), LocalTime>,
 }
 
 impl Monitor<Event> for SuspicionHasACause {

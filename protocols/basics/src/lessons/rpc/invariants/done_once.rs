@@ -1,10 +1,9 @@
 //! What an application asks for once is done at most once, however often its client sends the request.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::{SortedMap, SortedSet};
 
 use crate::lessons::rpc::Event;
 
@@ -17,7 +16,7 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
         counted(
             "executions",
             |event| matches!(event, Event::Done { .. }),
-            DoneOnce { cluster, asked: BTreeMap::new(), done: BTreeSet::new() },
+            DoneOnce { cluster, asked: SortedMap::new(), done: SortedSet::new() },
         )
     },
 };
@@ -25,8 +24,8 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
 struct DoneOnce {
     cluster: Cluster,
     /// For which call each request was sent.
-    asked: BTreeMap<(NodeId, u64), CallId>,
-    done: BTreeSet<CallId>,
+    asked: SortedMap<(NodeId, u64), CallId>,
+    done: SortedSet<CallId>,
 }
 
 impl Monitor<Event> for DoneOnce {
