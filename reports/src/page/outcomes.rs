@@ -75,10 +75,11 @@ impl Outcomes {
 
     /// Whether a property was exercised, and no run failed or violated it.
     pub(crate) fn held(&self, property: &str) -> bool {
-        let names = [property.to_owned(), format!("{property} = true")];
+        let expectation = format!("{property} = true");
+        let is_about = |check: &str| check == property || check.starts_with(&expectation);
         self.verdicts[1..] == [0, 0]
             && self.expected_violations().all(|violated| violated != property)
-            && names.iter().any(|name| self.evidence.get(name).is_some_and(|(runs, _)| *runs > 0))
+            && self.evidence.iter().any(|(check, (runs, _))| is_about(check) && *runs > 0)
     }
 
     /// The names of the properties, and the expectations as written.
