@@ -24,11 +24,12 @@ export class Actions {
     this.timed = timedFaults(text);
   }
 
-  hint(cursor: Cursor): string {
+  /** Why no fault can be injected at the cursor. */
+  obstacle(cursor: Cursor): string | undefined {
     const time = this.timeAfter(cursor);
     if (time >= this.heal) return `Faults end at heal = "${duration(this.heal)}". Click the timeline before that time, or edit the setting.`;
     if (time >= this.trace.end) return "The run has ended. Click the timeline to inject a fault earlier.";
-    return "Click a node or a message below, then choose a fault. The scenario runs again; press Play to watch the result.";
+    return undefined;
   }
 
   health({ node, row, view }: Cursor): Health {

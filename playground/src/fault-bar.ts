@@ -6,6 +6,8 @@ import { instant } from "../../reports/page/src/words";
 import type { Actions, Edit } from "./actions";
 import { byId } from "./dom";
 
+const INSTRUCTIONS = "Click a node or a message below, then choose a fault. The scenario runs again; press Play to watch the result.";
+
 /** Replacing a button's text node during a click would cancel the click in some browsers. */
 function setLabel(id: string, text: string): void {
   if (byId(id).textContent !== text) byId(id).textContent = text;
@@ -25,6 +27,10 @@ export function faultBar(
   for (const timer of timers) fire.add(new Option(timer));
   fire.hidden = timers.length === 0;
   node.addEventListener("change", () => selectNode(node.selectedIndex));
+  // Present mode covers the page's own verdict and Undo button.
+  byId("present-verdict").textContent = [...document.querySelector("#report .badge")!.childNodes].map((part) => part.textContent).join(" ");
+  byId("present-undo").disabled = byId("undo").disabled;
+  byId("present-undo").addEventListener("click", () => byId("undo").click());
 
   let cursor: Cursor;
   const controls = Object.entries<() => Edit | undefined>({
@@ -54,7 +60,9 @@ export function faultBar(
     for (const [id, action] of controls) byId(id).disabled = action() === undefined;
     const [health, message] = [actions.health(cursor), actions.message(cursor)];
     setLabel("cursor-time", instant(cursor.view.now, 1e6));
-    setLabel("hint", actions.hint(cursor));
+    const obstacle = actions.obstacle(cursor);
+    setLabel("hint", obstacle ?? INSTRUCTIONS);
+    byId("hint").classList.toggle("routine", obstacle === undefined);
     setLabel("crash", health === Health.Down ? "Restart" : "Crash");
     setLabel("pause", health === Health.Paused ? "Resume" : "Pause");
     setLabel("drop", `Drop ${message === undefined ? "message" : trace.address(message)}`);

@@ -116,11 +116,12 @@ export class Playground {
 
   async share(): Promise<void> {
     history.replaceState(null, "", await encodeLink(this.scenario, this.view));
+    const status = byId("status").innerText.split(" · ")[0];
     try {
       await navigator.clipboard.writeText(location.href);
-      showText("status", "Link copied");
+      showText("status", `${status} · Link copied`);
     } catch {
-      showText("status", "Copy the link from the address bar");
+      showText("status", `${status} · Copy the link from the address bar`);
     }
   }
 
@@ -134,6 +135,7 @@ export class Playground {
     if (!loaded) return;
     this.editor.showProblems(loaded.problems);
     showSettings(loaded, this.name);
+    if (loaded.points.length > 0 && loaded.point !== this.point) showText("notice", `The matrix has no point ${this.point}, so point ${loaded.point} is shown.`);
   }
 
   private async execute(command: "report" | "search", signal: AbortSignal): Promise<void> {

@@ -140,6 +140,23 @@ test("node and link faults start and end at the cursor", async () => {
   assert.ok(metrics["messages_cut"] > 0 && metrics["messages_cut"] < cut);
 });
 
+test("Present mode shows the verdict and can undo a fault", async () => {
+  const original = await openText(`${RAFT}[[expect]]\nmetric.elections = { max = 1 }`);
+  await seek(0.5);
+  await page.click(".spot.thick");
+  assert.ok(await page.isHidden("#present-undo"));
+  await page.getByRole("button", { name: "Present" }).click();
+  await status(page.click("#crash"));
+  assert.match(await page.innerText("#present-verdict"), /fail/);
+  assert.equal(await status(page.click("#present-undo")), original);
+  assert.match(await page.innerText("#present-verdict"), /pass/);
+});
+
+test("a link to a missing matrix point gets a notice", async () => {
+  await open(await encodeLink({ name: "scenario", text: `${RAFT}matrix."network.loss" = [0, 0.1]`, point: 3 }));
+  assert.equal(await page.innerText("#notice"), "The matrix has no point 3, so point 1 is shown.");
+});
+
 test("fire an election timer and drop one of the vote requests", async () => {
   await openText(RAFT);
   await seek(0.5);

@@ -18,6 +18,7 @@ mod transit;
 mod weather;
 mod wire;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub(crate) use address::Address;
@@ -31,8 +32,6 @@ use routes::Routes;
 use transit::Line;
 use weather::Weather;
 use wire::Wire;
-
-use rehearsal_core::sorted::SortedMap;
 
 use super::Compiled;
 use super::dense_map::DenseMap;
@@ -92,7 +91,7 @@ pub(crate) struct Network {
     bursts: DenseMap<(Option<usize>, Line), bool>,
     /// Wires that were used, in the order of their first use.
     wires: Vec<(Line, Wire)>,
-    wire_of: SortedMap<Line, u32>,
+    wire_of: BTreeMap<Line, u32>,
     /// While links of the topology are cut: the routes over the others.
     detours: Option<Routes>,
 }
@@ -117,7 +116,7 @@ impl Network {
             weather: Weather::default(),
             bursts: DenseMap::default(),
             wires: Vec::new(),
-            wire_of: SortedMap::new(),
+            wire_of: BTreeMap::new(),
             detours: None,
         }
     }

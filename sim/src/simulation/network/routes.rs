@@ -1,10 +1,10 @@
 //! Places, the links between them, and the routes that lead over these.
 
+use std::collections::BTreeSet;
+
 use petgraph::algo::dijkstra;
 use petgraph::graph::{DiGraph, NodeIndex};
 use petgraph::visit::{EdgeRef, Reversed};
-
-use rehearsal_core::sorted::SortedSet;
 
 use super::laws::LinkLaw;
 use crate::plan::{PlaceLink, Topology};
@@ -45,7 +45,7 @@ impl TopologyLaws {
         };
         let edges: Vec<Edge> = topology.links.iter().map(edge).collect();
         let places = topology.places.len();
-        let routes = Routes::find(places, &edges, &SortedSet::new());
+        let routes = Routes::find(places, &edges, &BTreeSet::new());
         TopologyLaws { place_of, places, edges, routes }
     }
 
@@ -54,7 +54,7 @@ impl TopologyLaws {
     }
 
     /// The routes over the links that are not cut.
-    pub(super) fn routes_without(&self, cut: &SortedSet<usize>) -> Routes {
+    pub(super) fn routes_without(&self, cut: &BTreeSet<usize>) -> Routes {
         Routes::find(self.places, &self.edges, cut)
     }
 }
@@ -68,7 +68,7 @@ pub(super) struct Routes {
 }
 
 impl Routes {
-    fn find(places: usize, edges: &[Edge], cut: &SortedSet<usize>) -> Routes {
+    fn find(places: usize, edges: &[Edge], cut: &BTreeSet<usize>) -> Routes {
         let whole = || edges.iter().enumerate().filter(|(number, _)| !cut.contains(number));
         let mut graph = DiGraph::<(), u128, usize>::default();
         (0..places).for_each(|_| {

@@ -1,6 +1,6 @@
 //! Copies that have to wait, or to go from place to place.
 
-use rehearsal_core::sorted::SortedSet;
+use std::collections::BTreeSet;
 
 use super::laws::{LinkLaw, WireLaw};
 use super::wire::Wire;
@@ -70,7 +70,6 @@ impl Network {
             || self.has_wire(Line::between(at), self.laws.of(at).wire)
     }
 
-    #[inline]
     fn has_wire(&self, line: Line, law: WireLaw) -> bool {
         self.rate(line, law).is_some() || {
             // A wire that has lost its rate may still be letting go of what it holds.
@@ -194,7 +193,7 @@ impl Network {
     }
 
     pub(super) fn find_detours(&mut self) {
-        let cut: SortedSet<usize> =
+        let cut: BTreeSet<usize> =
             self.weather.cut_edges.iter().flat_map(|(_, edges)| edges.iter().copied()).collect();
         self.detours = match &self.laws.topology {
             Some(topology) if !cut.is_empty() => Some(topology.routes_without(&cut)),
