@@ -170,8 +170,18 @@ impl<K: Ord, V> SortedMap<K, V> {
     {
         let Some((_, earlier)) = self.chunks.split_last() else { return Err((0, 0)) };
         let chunk = earlier.partition_point(|chunk| chunk[chunk.len() - 1].0.borrow() < key);
-        let index = self.chunks[chunk].binary_search_by(|(other, _)| other.borrow().cmp(key));
-        index.map(|index| (chunk, index)).map_err(|index| (chunk, index))
+        // Unlike `binary_search_by`, this stops at a match, which suits short chunks.
+        let entries = &self.chunks[chunk];
+        let (mut low, mut high) = (0, entries.len());
+        while low < high {
+            let middle = low.midpoint(high);
+            match entries[middle].0.borrow().cmp(key) {
+                Ordering::Less => low = middle + 1,
+                Ordering::Greater => high = middle,
+                Ordering::Equal => return Ok((chunk, middle)),
+            }
+        }
+        Err((chunk, low))
     }
 
     pub fn contains_key<Q: Ord + ?Sized>(&self, key: &Q) -> bool
