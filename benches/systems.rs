@@ -1,4 +1,5 @@
-//! Compares the CPU time per unit of work of pairs of systems: `cargo bench --bench systems`.
+//! Compares the CPU time per unit of work of pairs of systems:
+//! `cargo bench --profile release --bench systems`.
 
 use rehearsal::protocols::catalog::CATALOG;
 use rehearsal::scenarios::validation::measure;
