@@ -2,7 +2,7 @@
 
 import json
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -31,9 +31,9 @@ class Item:
 
 
 class Api:
-    """The public items of a set of crates."""
+    """The public items of a set of crates, except those at the paths in `unstable`."""
 
-    def __init__(self, files: list[Path]) -> None:
+    def __init__(self, files: list[Path], unstable: Iterable[str] = ()) -> None:
         self.crates = {file.stem: json.loads(file.read_bytes()) for file in sorted(files)}
         self.definitions = {
             (summary["kind"], *summary["path"]): Item(name, key)
@@ -41,13 +41,17 @@ class Api:
             for key, summary in crate["paths"].items()
             if summary["crate_id"] == 0
         }
+        self.unstable: set[Item] = set()
+        self.unstable.update([self._resolve(path) for path in unstable])
         self.modules: dict[str, list[str]] = {}
         self.paths: dict[Item, list[str]] = defaultdict(list)
         for name, crate in self.crates.items():
             self._walk(name, Item(name, str(crate["root"])))
 
     def get(self, crate: str, key: int | str) -> Json:
-        """Returns an item's description, or None if it is private or foreign."""
+        """Returns an item's description, or None if it is private, unstable or foreign."""
+        if Item(crate, str(key)) in self.unstable:
+            return None
         return self.crates[crate]["index"].get(str(key))
 
     def path(self, crate: str, key: int | str) -> str:
@@ -70,10 +74,24 @@ class Api:
         summary = self.crates[crate]["paths"].get(item.id)
         return self.definitions.get((summary["kind"], *summary["path"]), item) if summary else item
 
+    def _resolve(self, path: str) -> Item:
+        """Finds a member of a module, a trait or an inherent impl by its public path."""
+        crate, *names = path.split("::")
+        item = Item(crate, str(self.crates[crate]["root"]))
+        for name in names:
+            _, content = tagged(self.get(item.crate, item.id)["inner"])
+            parents = [Item(item.crate, str(key)) for key in content.get("impls", [item.id])]
+            members = {label: one for parent in parents for label, one in self._members(parent)}
+            if name not in members:
+                raise LookupError(f"{path} is not a public path")
+            item = members[name]
+        return item
+
     def _members(self, module: Item) -> Iterator[tuple[str, Item]]:
         _, content = tagged(self.get(module.crate, module.id)["inner"])
         for key in content.get("items", content.get("variants")):
-            member = self.get(module.crate, key)
+            if not (member := self.get(module.crate, key)):
+                continue
             kind, inner = tagged(member["inner"])
             if kind != "use":
                 yield member["name"], Item(module.crate, str(key))
@@ -83,7 +101,7 @@ class Api:
                 yield inner["name"], self._definition(module.crate, inner["id"])
 
     def _walk(self, path: str, module: Item) -> None:
-        members = list(self._members(module))
+        members = [(name, one) for name, one in self._members(module) if one not in self.unstable]
         self.modules[path] = sorted({name for name, _ in members})
         for name, item in members:
             self.paths[item].append(f"{path}::{name}")

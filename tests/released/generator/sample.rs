@@ -52,3 +52,20 @@ pub trait Node: std::fmt::Debug {
     fn step(&self, message: Self::Message);
     fn stop(&self) {}
 }
+
+pub mod internal {
+    pub fn helper() {}
+
+    pub struct Limits {
+        pub depth: i8,
+    }
+}
+
+pub use internal::Limits;
+
+pub struct Engine;
+
+impl Engine {
+    pub fn run(&self) {}
+    pub fn tune(&self) {}
+}

@@ -9,12 +9,15 @@ from pathlib import Path
 from generate import generate
 
 SAMPLE = Path(__file__).with_name("sample.rs").read_text()
+UNSTABLE = ["sample::internal", "sample::Engine::tune"]
 
 # The text to replace in the sample, its replacement, and the expected compiler error.
 BREAKING = {
     "removed path": ("pub use crate::Point;", "", "E0432"),
     "removed macro": ("#[macro_export]", "", "E0432"),
     "removed hidden item": ("pub fn hidden", "fn hidden", "E0603"),
+    "changed re-export of an unstable module": ("depth: i8", "depth: i16", "E0308"),
+    "removed sibling of an unstable method": ("pub fn run", "fn run", "E0624"),
     "added field": ("x: i32,", "x: i32, pub y: i32,", "E0027"),
     "added private field": ("x: i32,", "x: i32, y: i32,", "inaccessible fields"),
     "boxed field": ("x: i32", "x: Box<i32>", "E0308"),
@@ -44,6 +47,9 @@ COMPATIBLE = {
     "added field of an opaque struct": ("value: T,", "value: T, count: u8,"),
     "added variant of a non-exhaustive enum": ("First,", "First, Second,"),
     "removed function bound": ("V: Clone", "V"),
+    "removed unstable module": ("pub mod internal", "mod internal"),
+    "removed item of an unstable module": ("pub fn helper() {}", ""),
+    "removed unstable method": ("pub fn tune(&self) {}", ""),
 }
 
 
@@ -59,7 +65,7 @@ class GuardTest(unittest.TestCase):
             env={**os.environ, "RUSTC_BOOTSTRAP": "1"},
             check=True,
         )
-        self.guard = generate([self.folder / "sample.json"])
+        self.guard = generate([self.folder / "sample.json"], UNSTABLE)
 
     def errors(self, name: str, source: str, *options: str) -> str:
         """Type-checks a crate and returns the compiler's errors."""
@@ -85,6 +91,10 @@ class GuardTest(unittest.TestCase):
         for name, (old, new) in COMPATIBLE.items():
             with self.subTest(name):
                 self.assertEqual(self.guard_errors(old, new), "")
+
+    def test_an_unknown_unstable_path_is_an_error(self) -> None:
+        with self.assertRaisesRegex(LookupError, "sample::missing"):
+            generate([self.folder / "sample.json"], ["sample::missing"])
 
     def test_items_can_move_to_another_crate(self) -> None:
         self.assertEqual(self.errors("moved", SAMPLE), "")

@@ -69,6 +69,7 @@ class Printer:
     crate: str
     self_type: str = "Self"
     elided: str = "'_"  # replaces elided lifetimes
+    enclosing: str | None = None  # replaces `&'_`, which an alias leaves in a function pointer
     associated: dict[str, str] = field(default_factory=dict)  # replaces `Self::Name`
 
     def type(self, value: Json) -> str:
@@ -86,7 +87,8 @@ class Printer:
             case "array":
                 return f"[{self.type(inner['type'])}; {inner['len']}]"
             case "borrowed_ref":
-                lifetime = f"{self._lifetime(inner['lifetime'])} ".removeprefix("'_ ")
+                name = self.enclosing if inner["lifetime"] == "'_" else inner["lifetime"]
+                lifetime = f"{self._lifetime(name)} ".removeprefix("'_ ")
                 return f"&{lifetime}{'mut ' * inner['is_mutable']}{self.type(inner['type'])}"
             case "impl_trait":
                 return f"(impl {self.bounds(inner)})"
@@ -149,7 +151,7 @@ class Printer:
         return f"for{params} " if params else ""
 
     def _callable(self, inputs: Json, output: Json) -> str:
-        scope = replace(self, elided="'_")
+        scope = replace(self, elided="'_", enclosing=self.elided)
         result = f" -> {scope.type(output)}" if output else ""
         return f"({', '.join(map(scope.type, inputs))}){result}"
 
