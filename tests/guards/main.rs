@@ -1,0 +1,4 @@
+//! Guards over the whole catalog: no input is silently ignored, and every measurement can report
+//! trouble. A new protocol joins each guard automatically.
+
+mod support;
