@@ -14,6 +14,8 @@ pub struct Assessment {
     elapsed: Span,
     unchecked: Vec<(&'static str, &'static str)>,
     pub(crate) weaker: Vec<(&'static str, &'static str)>,
+    /// The metrics that were set when the run ended.
+    pub(crate) computed: Vec<&'static str>,
 }
 
 /// How a job ended: work that the protocol does without client operations.
@@ -51,6 +53,7 @@ impl Assessment {
             key_figures: &[],
             unchecked,
             weaker,
+            computed: Vec::new(),
         }
     }
 
@@ -71,6 +74,7 @@ impl Assessment {
 
     /// Sets a metric that is computed when the run ends.
     pub fn set_metric(&mut self, name: &'static str, value: u64) {
+        self.computed.push(name);
         self.metrics.insert(name.into(), i64::try_from(value).unwrap_or(i64::MAX));
     }
 

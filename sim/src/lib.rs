@@ -23,6 +23,7 @@ pub mod random;
 pub mod record;
 pub mod script;
 pub mod skew;
+pub mod uses;
 pub mod view;
 
 pub mod simulation;

@@ -22,6 +22,7 @@ use crate::invariant::Invariant;
 use crate::random::Stream;
 use crate::service::Service;
 use crate::time::Span;
+use crate::uses::Uses;
 use crate::view::View;
 
 /// Identifies a node. IDs start at 0 and are assigned in the order of [`Role::ALL`].
@@ -391,6 +392,13 @@ pub trait Protocol: Sized + Debug + 'static {
         None
     }
 
+    /// Declares which parts of the environment matter with these settings. With a declaration, keys
+    /// that cannot matter get a warning, and a scripted fault without effect makes a run
+    /// inconclusive. By default, nothing is declared or checked.
+    fn uses(_config: &Self::Config) -> Option<Uses> {
+        None
+    }
+
     /// Qualifies the verdict when the run ends: reports a job that failed, data that was dropped, or a
     /// check that could not be made.
     fn assess(_config: &Self::Config, _run: &mut Assessment) {}
@@ -515,7 +523,7 @@ pub enum Survivor<R> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Standing {
     /// The current role (`leader`, `candidate`, `follower`), or empty. The fault target `leader`
-    /// selects the live leader with the highest epoch; `followers` selects the other live nodes
+    /// selects the live [leader](Uses::leader) with the highest epoch; `followers` selects the other live nodes
     /// with a non-empty value.
     pub rank: &'static str,
     /// The current term, ballot or epoch.

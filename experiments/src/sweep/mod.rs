@@ -134,6 +134,10 @@ impl<'a> Sweep<'a> {
         if loaded.swarm.is_none() || tally.evidence.unexercised().is_some() {
             unexercised_seeds.clear();
         }
+        // In a seed that passed, every scripted fault had an effect.
+        if tally.runs > (tally.failed.len() + tally.inconclusive.len()) as u64 {
+            unexercised_seeds.append(&mut tally.missed_faults);
+        }
         let not_passed = self.places.range(..end).filter(|(seed, place)| {
             place.verdict != Judgement::Pass && unexercised_seeds.binary_search(seed).is_err()
         });

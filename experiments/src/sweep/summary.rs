@@ -20,8 +20,8 @@ pub struct Summary {
     pub passed: u64,
     pub failed: u64,
     pub inconclusive: u64,
-    /// The inconclusive seeds of a swarm that did not exercise an expectation which other seeds did.
-    /// They do not affect the verdict.
+    /// The inconclusive seeds that lacked evidence which other seeds provide: for an expectation of a
+    /// swarm, or for the effect of a scripted fault. They do not affect the verdict.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unexercised_seeds: Vec<u64>,
     pub legally_stuck: u64,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::metrics::is_span;
-use rehearsal_sim::record::Judgement;
+use rehearsal_sim::record::{Head, Judgement};
 use rehearsal_sim::simulation::Digest;
 use serde::{Deserialize, Serialize};
 
@@ -33,6 +33,8 @@ pub(super) struct Tally {
     pub(super) evidence: Totals,
     /// The inconclusive seeds that only lacked evidence, in order.
     pub(super) unexercised: Vec<u64>,
+    /// Inconclusive seeds in which a scripted fault happened to have no effect.
+    pub(super) missed_faults: Vec<u64>,
     pub(super) latencies: Pooled,
     pub(super) plot_data: PlotData,
     mean_latency: Measured,
@@ -86,6 +88,8 @@ impl Tally {
         self.digests.push(u64::from_str_radix(&row.digest, 16).expect("a digest is hexadecimal"));
         self.digest.text(&row.digest);
         self.unexercised.extend(row.head.as_deref().is_some_and(is_unexercised).then_some(seed));
+        self.missed_faults
+            .extend(row.head.as_deref().is_some_and(Head::only_missed_faults).then_some(seed));
         self.evidence.add(&row.evidence);
         self.latencies.merge(&row.latencies);
         let PlotData { key_figures, steady_state, violated, .. } = &mut self.plot_data;

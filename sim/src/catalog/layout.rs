@@ -5,9 +5,10 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::{ConfigError, Entry, open};
-use crate::plan::ErasedConfig;
+use crate::plan::{ErasedConfig, Plan};
 use crate::protocol::{Config, NodeGroups, Protocol, Remark};
 use crate::time::Span;
+use crate::uses::Uses;
 
 /// The reserved argument of [`Entry::configure`].
 const QUERY: &str = "rehearsal:layout";
@@ -20,6 +21,8 @@ struct Layout {
     groups: fn(&ErasedConfig) -> Option<NodeGroups>,
     review: fn(&ErasedConfig, Span) -> Vec<(String, Remark)>,
     starter: Option<&'static str>,
+    uses: fn(&Plan) -> Option<Uses>,
+    default_uses: fn() -> Option<Uses>,
 }
 
 #[inline(never)]
@@ -34,6 +37,8 @@ pub(super) fn configure<P: Protocol>(table: &Value) -> Result<ErasedConfig, Conf
         groups: |config| Some(P::Config::NODE_GROUPS?(open(config))),
         review: |config, round_trip| open::<P::Config>(config).review_nested(round_trip),
         starter: P::Config::STARTER,
+        uses: Uses::of::<P>,
+        default_uses: || P::uses(&P::Config::default()),
     })))
 }
 
@@ -72,6 +77,16 @@ impl Entry {
     /// See [`Config::review_nested`].
     pub fn review_nested(&self, config: &ErasedConfig, round_trip: Span) -> Vec<(String, Remark)> {
         self.layout().map_or_else(Vec::new, |layout| (layout.review)(config, round_trip))
+    }
+
+    /// See [`Protocol::uses`].
+    pub fn uses(&self, plan: &Plan) -> Option<Uses> {
+        (self.layout()?.uses)(plan)
+    }
+
+    /// [`Protocol::uses`] with the default settings.
+    pub fn default_uses(&self) -> Option<Uses> {
+        (self.layout()?.default_uses)()
     }
 
     /// See [`Config::STARTER`].

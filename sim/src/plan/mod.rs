@@ -28,7 +28,7 @@ pub use network::{Burst, LinkRule, Network, Order, Place, PlaceLink, Sharing, To
 pub use node::PlannedNode;
 pub use pace::{Curve, Frequency, Phase, Spread};
 pub use processor::Processor;
-pub use settings::{Connections, Cpu, Settings};
+pub use settings::{Connections, Cpu, FaultCheck, Settings};
 pub use weather::{Change, Ends, Scope, Weather};
 pub use workload::{HotKeys, Load, SizeLaw, Workload};
 

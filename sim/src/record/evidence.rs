@@ -105,6 +105,11 @@ impl EvidenceWriter<'_> {
         self.put("warning|", &index.to_string(), &warning.text, warning.count.unwrap_or(0));
     }
 
+    /// Stores how many undecided checks are about faults that another seed could make effective.
+    pub(crate) fn missed_faults(&mut self, count: u64) {
+        self.put("missed_faults|", "", "", count);
+    }
+
     pub(crate) fn key_figure(&mut self, index: u64, metric: &str, label: &str) {
         self.put("figure|", metric, label, index);
     }
@@ -177,6 +182,15 @@ impl Head {
             self.check(&measured.expect, status, stored.map(|(_, unit, count)| (unit, count)))
         });
         checks.collect()
+    }
+
+    /// Whether the run is inconclusive only because scripted faults happened to have no effect with
+    /// this seed.
+    #[doc(hidden)]
+    pub fn only_missed_faults(&self) -> bool {
+        let undecided = self.expectations.iter().filter(|one| one.holds.is_none()).count() as u64;
+        self.verdict == Judgement::Inconclusive
+            && self.stored("missed_faults|").any(|(.., count)| count == undecided)
     }
 
     /// The properties that were violated as the scenario expects.

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use super::engine::Engine;
 use super::judge::LINEARIZABLE;
-use super::leadership::LEADER;
-use super::ledger::{EVER, nearest_place};
+use super::ledger::{EVER, Status, nearest_place};
+use super::metrics::NO_LEADER;
 use super::progress::{Progress, UNANSWERED};
 use crate::assessment::{Assessment, JobStatus};
 use crate::catalog::WORLD_METRICS;
@@ -14,7 +14,7 @@ use crate::invariant::Evidence;
 use crate::plan::{Expect, Expectation};
 use crate::protocol::NodeId;
 use crate::random::Chance;
-use crate::record::{Health, Violation};
+use crate::record::Violation;
 use crate::time::{SimTime, Span};
 
 /// The properties that the engine checks at every event.
@@ -108,10 +108,10 @@ impl<'a> dyn Engine<'a> + '_ {
                 return self.metric(name, *min, *max, &results.assessment);
             }
             Expect::LatencyAtMost { one_in, bound } => {
-                self.latency(window, *one_in, *bound, Span::le)
+                self.latency_at_most(window, *one_in, *bound)
             }
             Expect::LatencyAtLeast { one_in, bound } => {
-                self.latency(window, *one_in, *bound, Span::ge)
+                self.latency_at_least(window, *one_in, *bound)
             }
             Expect::ThroughputAtLeast { operations, per } => {
                 self.throughput(window, *operations, *per)
@@ -206,7 +206,7 @@ impl<'a> dyn Engine<'a> + '_ {
             return Finding::undecided(&reason, self.events());
         };
         let holds = min.is_none_or(|min| value >= min) && max.is_none_or(|max| value <= max);
-        let trivial = || self.why_trivial(name, value, max).filter(|_| holds);
+        let trivial = || self.why_trivial(name, value, max, run).filter(|_| holds);
         match run.why_unchecked(name).or_else(trivial) {
             Some(reason) => Finding::unexamined(reason, "events"),
             // A node can count while it boots, before any event.
@@ -218,7 +218,13 @@ impl<'a> dyn Engine<'a> + '_ {
     }
 
     /// Why a metric would have met its bounds whatever the protocol does.
-    fn why_trivial(&self, name: &str, value: i64, max: Option<i64>) -> Option<&'static str> {
+    fn why_trivial(
+        &self,
+        name: &str,
+        value: i64,
+        max: Option<i64>,
+        run: &Assessment,
+    ) -> Option<&'static str> {
         let world = self.world();
         let no_success = world.ledger.counts().ok == 0;
         if name == "unavailable_ns" {
@@ -232,9 +238,12 @@ impl<'a> dyn Engine<'a> + '_ {
         if value != 0 {
             None
         } else if WORLD_METRICS.contains(&name) {
-            (name == "failover_ns" && needs_sample).then_some("no failover occurred")
+            let no_failover = name == "failover_ns" && needs_sample;
+            no_failover.then_some("no failover occurred").or_else(|| self.why_idle(name))
         } else if needs_sample && name.strip_suffix("_max").is_some_and(is_unset) {
             Some("the gauge was never set")
+        } else if self.lacks_sample(name, needs_sample, run) {
+            Some("it was never measured")
         } else if no_success && !self.all().into_iter().any(is_server_up) {
             Some("all servers are down and no operation succeeded")
         } else {
@@ -243,6 +252,9 @@ impl<'a> dyn Engine<'a> + '_ {
     }
 
     fn leaders_at_most(&self, window: Window, most: u32) -> Finding {
+        if self.world().leader_ranks().is_empty() {
+            return Finding::unexamined(NO_LEADER, "leaders");
+        }
         let leaders = self.leaders(window);
         let measured = format!("{leaders} in one term at one instant");
         if most == 0 || leaders > most {
@@ -254,7 +266,7 @@ impl<'a> dyn Engine<'a> + '_ {
         for change in &self.world().standings {
             let ended = since.remove(&change.node);
             count += u64::from(ended.is_some_and(|from| overlaps(from, change.at_ns)));
-            if change.rank == LEADER && change.health != Health::Down {
+            if self.world().leads(change) {
                 since.insert(change.node, change.at_ns);
             }
         }
@@ -278,7 +290,7 @@ impl<'a> dyn Engine<'a> + '_ {
                 *in_epoch.get_mut(&epoch).expect("counted when it began to lead") -= 1;
                 in_epoch.retain(|_, count| *count > 0);
             }
-            if change.rank == LEADER && change.health != Health::Down {
+            if self.world().leads(change) {
                 leads.insert(change.node, change.epoch);
                 *in_epoch.entry(change.epoch).or_insert(0) += 1;
             }
@@ -286,22 +298,65 @@ impl<'a> dyn Engine<'a> + '_ {
         most.max(in_epoch.values().max().copied().unwrap_or(0))
     }
 
-    /// Compares a latency percentile with a bound. An open operation counts once it has exceeded it.
-    fn latency(
-        &self,
-        window: Window,
-        one_in: u64,
-        bound: Span,
-        compare: fn(&Span, &Span) -> bool,
-    ) -> Finding {
-        let ledger = &self.world().ledger;
-        let mut all = ledger.latencies(window);
-        all.extend(ledger.waiting(window, self.now(), bound));
-        let Some(place) = nearest_place(all.len(), one_in) else {
-            return Finding::new(NO_SUCCESS, false, operations(ledger.active(window)));
-        };
-        let span = Span(*all.select_nth_unstable(place).1);
-        Finding::new(&beside(span, bound), compare(&span, &bound), operations(all.len() as u64))
+    /// The latencies of the successes in a window, and the waits of pending operations beyond `bound`.
+    fn latencies(&self, window: Window, bound: Span) -> Vec<u64> {
+        let mut all = self.world().ledger.latencies(window);
+        all.extend(self.world().ledger.waiting(window, self.now(), bound));
+        all
+    }
+
+    fn no_latency(&self, window: Window) -> Finding {
+        Finding::new(NO_SUCCESS, false, operations(self.world().ledger.active(window)))
+    }
+
+    fn latency_at_least(&self, window: Window, one_in: u64, bound: Span) -> Finding {
+        let mut all = self.latencies(window, bound);
+        let Some(span) = percentile(&mut all, one_in) else { return self.no_latency(window) };
+        Finding::new(&beside(span, bound), span >= bound, operations(all.len() as u64))
+    }
+
+    /// An operation without a result counts once it has waited longer than the bound. One that gave up
+    /// sooner has an unknown latency, and enough of those leave the percentile undecided.
+    fn latency_at_most(&self, window: Window, one_in: u64, bound: Span) -> Finding {
+        let mut all = self.latencies(window, bound);
+        // A failure that is faster than the slow successes is a rejection, not a timeout.
+        let slow = percentile(&mut all, one_in.max(100)).unwrap_or_default();
+        let (mut failed, mut gave_up) = (0, 0);
+        for (row, waited) in self.world().ledger.unserved(window) {
+            if waited > bound {
+                all.push(waited.0);
+                failed += usize::from(row.status != Status::Ok);
+            } else if row.ended < window.1 && (row.status == Status::Unknown || waited > slow) {
+                gave_up += 1;
+            }
+        }
+        let Some(span) = percentile(&mut all, one_in) else { return self.no_latency(window) };
+        let evidence = operations(all.len() as u64);
+        if span > bound && failed > 0 {
+            let span = beside(span, bound);
+            let measured = format!("{span}, counting {failed} that failed or timed out");
+            return Finding::new(&measured, false, evidence);
+        }
+        let within = all.iter().filter(|latency| **latency <= bound.0).count();
+        let is_censored = nearest_place(all.len() + gave_up, one_in).is_some_and(|at| at >= within);
+        if span <= bound && is_censored && !self.bounds_errors(window) {
+            let reason = format!(
+                "{span} without {gave_up} slow operations that failed or timed out; to accept those, \
+                 add `error_rate_at_most`"
+            );
+            return Finding::undecided(&reason, evidence);
+        }
+        Finding::new(&beside(span, bound), span <= bound, evidence)
+    }
+
+    /// Whether the scenario states how many operations may fail, in all of a window.
+    fn bounds_errors(&self, window: Window) -> bool {
+        self.plan().expectations.iter().any(|other| {
+            let (from, to) = other.during.unwrap_or(EVER);
+            matches!(other.expect, Expect::ErrorRateAtMost(_))
+                && from <= window.0
+                && window.1.min(self.now()) <= to
+        })
     }
 
     fn throughput(&self, window: Window, least: u64, per: Span) -> Finding {
@@ -336,11 +391,31 @@ impl<'a> dyn Engine<'a> + '_ {
         }
         let after = (world.last_fault_end, EVER.1);
         let evidence = operations(world.ledger.active(after));
-        match world.ledger.successes(after).map(|row| row.ended.since(after.0)).min() {
-            Some(span) => Finding::new(&beside(span, most), span <= most, evidence),
-            None => Finding::new("nothing succeeded after the last fault", false, evidence),
+        let first_fault = SimTime(world.bands[0].from_ns);
+        let aftermath = world.ledger.aftermath(first_fault, after.0, world.now);
+        let failing_until = aftermath.last().map_or(after.0, |row| row.called);
+        let successes = world.ledger.successes((failing_until, EVER.1));
+        let recovery = successes.map(|row| row.ended.since(after.0)).min();
+        let recovery = recovery.filter(|_| !world.ledger.ends_with(aftermath));
+        let mut measured = match recovery {
+            Some(span) => beside(span, most),
+            None if world.ledger.successes(after).next().is_some() => "never".to_owned(),
+            None => return Finding::new("nothing succeeded after the last fault", false, evidence),
+        };
+        let holds = recovery.is_some_and(|span| span <= most);
+        if !holds && !aftermath.is_empty() {
+            let failed = aftermath.iter().filter(|row| row.status != Status::Ok).count();
+            measured += &format!(
+                "; {failed} of the first {} operations after the last fault failed",
+                aftermath.len()
+            );
         }
+        Finding::new(&measured, holds, evidence)
     }
+}
+
+fn percentile(values: &mut [u64], one_in: u64) -> Option<Span> {
+    nearest_place(values.len(), one_in).map(|place| Span(*values.select_nth_unstable(place).1))
 }
 
 /// Formats a duration, in nanoseconds if rounding would make it look equal to its bound.

@@ -1,22 +1,21 @@
 //! The verdict of a run, from its properties and expectations.
 
-use std::borrow::Cow;
-
 use super::engine::Engine;
 use super::expectations::{Finding, NO_SERVER, Results};
-use super::leadership::{LEADER, Leadership};
-use super::ledger::EVER;
+use super::faults::Ineffective;
 use super::progress::Progress;
 use super::run::Judged;
 use crate::assessment::{Assessment, JobStatus};
-use crate::catalog::WORLD_METRICS;
 use crate::check::Verdict;
 use crate::plan::{Expect, Watch};
-use crate::record::{EvidenceWriter, Judgement, Measured, Metrics, Violation, ViolationKind};
+use crate::record::{EvidenceWriter, Judgement, Measured, Violation, ViolationKind};
 use crate::time::Span;
 
 /// The property that the linearizability checker decides.
 pub(crate) const LINEARIZABLE: &str = "linearizable";
+
+/// A process that exits this often is in a restart loop.
+const RESTART_LOOP: u32 = 3;
 
 impl<'a> dyn Engine<'a> + '_ {
     pub(super) fn judge(&mut self, watch: &Watch) -> Judged {
@@ -24,8 +23,10 @@ impl<'a> dyn Engine<'a> + '_ {
         let expectations = &self.plan().expectations;
         let findings: Vec<Finding> =
             expectations.iter().map(|expectation| self.measure(expectation, &results)).collect();
+        let ineffective = if self.is_cut_short() { Vec::new() } else { self.ineffective_faults() };
+        self.add_warnings(&mut results, &ineffective);
         self.store_evidence(&mut results, &findings);
-        let Results { mut violations, progress, assessment, .. } = results;
+        let Results { mut violations, progress, mut assessment, .. } = results;
         let mut measured = Vec::new();
         let mut add = |expect: &str, found: &str, holds| {
             measured.push(Measured {
@@ -54,6 +55,9 @@ impl<'a> dyn Engine<'a> + '_ {
             add("an operation succeeds", why, None);
         }
         self.add_failed_expectations(&measured, &mut violations);
+        if !expectations.is_empty() && violations.is_empty() {
+            add_ineffective(ineffective, &mut measured, &mut assessment);
+        }
         let verdict = if !violations.is_empty() {
             Judgement::Fail
         } else if measured.iter().any(|m| m.holds.is_none()) {
@@ -93,6 +97,8 @@ impl<'a> dyn Engine<'a> + '_ {
         if self.no_server_ran() {
             assessment.warn(NO_SERVER);
         }
+        let (unmeasured, reason) = self.unmeasured_leadership();
+        assessment.unchecked(unmeasured, reason);
         self.assess(&mut assessment);
         let violations = std::mem::take(&mut self.world_mut().violations);
         let mut invariants = self.invariant_evidence();
@@ -104,6 +110,30 @@ impl<'a> dyn Engine<'a> + '_ {
             }
         }
         Results { history, progress, violations, invariants, assessment }
+    }
+
+    /// Adds failures, restart loops, limits of the simulation and faults without effect to the headline.
+    fn add_warnings(&self, results: &mut Results, ineffective: &[Ineffective]) {
+        let (world, run) = (self.world(), &mut results.assessment);
+        let is_calm = world.bands.iter().all(|band| band.to_ns.is_some());
+        let calm_since = is_calm.then_some(world.last_fault_end);
+        run.warnings.extend(world.ledger.failure_warning(calm_since, world.now));
+        let looping = world.faults.exits.values().filter(|exits| **exits >= RESTART_LOOP);
+        run.warn_count("processes in a restart loop", looping.count() as u64);
+        for violation in &results.violations {
+            match violation.property.as_str() {
+                "message_storm" => run.warn("`limits.in_flight` ended the simulation"),
+                "queue_growth" => run.warn("`limits.waiting` ended the simulation"),
+                _ => {}
+            }
+        }
+        if let Some(Verdict::Inconclusive(_)) = results.history {
+            run.warn("the linearizability check reached its limit");
+        }
+        run.warn_of("damage_withheld", "disk damage withheld by the `disk.damage` budget");
+        for Ineffective { fault, .. } in ineffective {
+            run.warn(&format!("fault {} had no effect", fault + 1));
+        }
     }
 
     fn store_evidence(&self, results: &mut Results, findings: &[Finding]) {
@@ -134,6 +164,7 @@ impl<'a> dyn Engine<'a> + '_ {
             .partition(|(metric, _)| run.why_unchecked(metric).is_none());
         let mut writer = EvidenceWriter(&mut run.metrics);
         unchecked.iter().for_each(|(metric, _)| writer.undecided(metric));
+        self.unmeasured_leadership().0.iter().for_each(|metric| writer.undecided(metric));
         for (index, (metric, label)) in (0..).zip(figures) {
             writer.key_figure(index, metric, label);
         }
@@ -179,48 +210,16 @@ impl<'a> dyn Engine<'a> + '_ {
             });
         }
     }
+}
 
-    /// The protocol's and the simulator's counters, including those that are zero.
-    fn metrics(&self) -> Metrics {
-        let world = self.world();
-        let m = &world.messages;
-        let unavailable = world.ledger.unavailable(EVER, world.now);
-        let leads = world.words.ranks.contains(&LEADER);
-        let leadership = leads.then(|| Leadership::of(&world.standings, world.now));
-        let leadership = leadership.unwrap_or_default();
-        let of_the_world = [
-            ("messages_sent", m.sent),
-            ("messages_duplicated", m.duplicated),
-            ("messages_lost", m.dropped.loss),
-            ("messages_cut", m.dropped.cut),
-            ("messages_to_down", m.dropped.down),
-            ("messages_refused", m.dropped.refused),
-            ("messages_corrupt", m.dropped.corrupt),
-            ("messages_overflowed", m.dropped.overflow),
-            ("messages_unroutable", m.dropped.no_route),
-            ("leaders_max", u64::from(self.leaders(EVER))),
-            ("leaderless_ns", leadership.leaderless_ns),
-            ("failover_ns", leadership.failover_ns),
-            ("epochs_without_leader", leadership.epochs_without_leader),
-            ("unavailable_ns", unavailable.0),
-            ("bug_evaluations", self.bugs().evaluations()),
-        ];
-        let of_the_world = of_the_world
-            .map(|(name, value)| (Cow::Borrowed(name), i64::try_from(value).unwrap_or(i64::MAX)));
-        let probes = world.words.probes.iter().map(|probe| &probe.name);
-        let declared = world.words.metrics.iter().chain(WORLD_METRICS).chain(probes);
-        let mut metrics: Metrics = declared.map(|name| (Cow::Borrowed(*name), 0)).collect();
-        world.end_to_end.report(&mut metrics);
-        metrics.extend(world.metrics.iter().map(|(name, value)| (Cow::Borrowed(name), value)));
-        let most = |(name, value)| (Cow::Owned(format!("{name}_max")), value);
-        metrics.extend(world.gauges.iter().map(most));
-        let nodes = self.plan().nodes.iter().map(|node| (node.name.as_str(), node.role));
-        let by_node = world.by_node.metrics(world.now, &nodes.collect::<Vec<_>>());
-        metrics.extend(by_node.into_iter().map(|(name, value)| (Cow::Owned(name), value)));
-        metrics.extend(of_the_world);
-        if !self.bugs().any() {
-            metrics.remove("bug_evaluations");
-        }
-        metrics
+/// Adds an undecided check for each scripted fault that tested nothing.
+fn add_ineffective(faults: Vec<Ineffective>, measured: &mut Vec<Measured>, run: &mut Assessment) {
+    if let missed @ 1.. = faults.iter().filter(|fault| fault.is_by_chance).count() {
+        EvidenceWriter(&mut run.metrics).missed_faults(missed as u64);
     }
+    measured.extend(faults.into_iter().map(|Ineffective { fault, reason, .. }| Measured {
+        expect: format!("fault {} has an effect", fault + 1),
+        measured: reason,
+        holds: None,
+    }));
 }

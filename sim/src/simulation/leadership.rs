@@ -1,19 +1,32 @@
-//! How long nobody led, read from what became of the nodes. For protocols with a rank `leader`.
+//! The leadership metrics, computed from the changes of the nodes' status.
 
 use std::collections::BTreeSet;
 
+use super::world::World;
 use crate::record::{Health, StandingChange};
 use crate::time::SimTime;
 
-/// The rank of whoever leads.
+/// The rank of a leader, unless the protocol declares others.
 pub(super) const LEADER: &str = "leader";
-/// The rank of whoever would like to.
-const CANDIDATE: &str = "candidate";
+/// The rank of a node that stands for election.
+pub(super) const CANDIDATE: &str = "candidate";
+
+impl World {
+    /// The ranks that make a node the leader.
+    pub(super) fn leader_ranks(&self) -> &'static [&'static str] {
+        self.uses.map_or(&[LEADER], |uses| uses.leader_ranks)
+    }
+
+    /// Whether a node is a live leader after a change.
+    pub(super) fn leads(&self, change: &StandingChange) -> bool {
+        change.health != Health::Down && self.leader_ranks().contains(&change.rank.as_str())
+    }
+}
 
 /// What a run's standings tell about its leaders.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct Leadership {
-    /// The longest stretch in which no live node led, the time before the first leader included.
+    /// The longest stretch in which no running node led, the time before the first leader included.
     pub(super) leaderless_ns: u64,
     /// The longest time from a crash to the next instant at which a live node led: none where one led
     /// on. The end of the run stands for a leader that never came.
@@ -23,14 +36,14 @@ pub(super) struct Leadership {
 }
 
 impl Leadership {
-    pub(super) fn of(standings: &[StandingChange], end: SimTime) -> Leadership {
+    pub(super) fn of(standings: &[StandingChange], ranks: &[&str], end: SimTime) -> Leadership {
         let mut found = Leadership::default();
         let mut leaders: BTreeSet<u32> = BTreeSet::new();
         let (mut stood, mut led) = (BTreeSet::new(), BTreeSet::new());
         // Since when nobody leads, and the first crash that nobody has led after yet.
         let (mut alone_since, mut crashed_at) = (Some(0), None);
         for change in standings {
-            let leads = change.rank == LEADER && change.health != Health::Down;
+            let leads = change.health == Health::Up && ranks.contains(&change.rank.as_str());
             if leads {
                 leaders.insert(change.node);
                 led.insert(change.epoch);
@@ -69,17 +82,22 @@ impl Leadership {
 mod tests {
     use super::*;
 
-    /// Times, nodes, ranks and epochs; a rank in brackets is that of a node that is down.
+    /// Times, nodes, ranks and epochs; a rank in brackets is that of a node that is down, and
+    /// `~` marks one that is paused.
     fn found(changes: &[(u64, u32, &str, u64)]) -> Leadership {
         let change = |(at_ns, node, rank, epoch): &(u64, u32, &str, u64)| StandingChange {
             at_ns: *at_ns,
             node: *node,
-            health: if rank.starts_with('(') { Health::Down } else { Health::Up },
-            rank: rank.trim_matches(['(', ')']).to_owned(),
+            health: match rank.chars().next() {
+                Some('(') => Health::Down,
+                Some('~') => Health::Paused,
+                _ => Health::Up,
+            },
+            rank: rank.trim_matches(['(', ')', '~']).to_owned(),
             epoch: *epoch,
         };
         let standings: Vec<StandingChange> = changes.iter().map(change).collect();
-        Leadership::of(&standings, SimTime(1_000))
+        Leadership::of(&standings, &[LEADER], SimTime(1_000))
     }
 
     #[test]
@@ -102,6 +120,12 @@ mod tests {
         let cut_short =
             Leadership { leaderless_ns: 900, failover_ns: 900, ..Leadership::default() };
         assert_eq!(found(&story[..6]), cut_short);
+    }
+
+    #[test]
+    fn a_paused_leader_does_not_lead() {
+        let changes = [(5, 0, "leader", 1), (100, 0, "~leader", 1), (400, 0, "leader", 1)];
+        assert_eq!(found(&changes), Leadership { leaderless_ns: 300, ..Leadership::default() });
     }
 
     #[test]

@@ -30,7 +30,7 @@ impl Row {
         self.ended.since(self.called)
     }
 
-    fn is_called_in(&self, (from, to): (SimTime, SimTime)) -> bool {
+    pub(super) fn is_called_in(&self, (from, to): (SimTime, SimTime)) -> bool {
         from <= self.called && self.called < to
     }
 }

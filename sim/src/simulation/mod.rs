@@ -21,11 +21,13 @@ mod event;
 mod expectations;
 #[doc(hidden)]
 pub mod explore;
+mod failures;
 mod faults;
 mod judge;
 mod leadership;
 mod ledger;
 mod links;
+mod metrics;
 mod network;
 mod node;
 mod observed;

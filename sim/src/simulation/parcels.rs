@@ -67,6 +67,11 @@ pub(crate) struct Parcels {
 }
 
 impl Parcels {
+    /// The addresses of all messages and packets that are held here.
+    pub(super) fn addresses(&self) -> Vec<Address> {
+        self.slots.iter().flatten().map(|parcel| parcel.at).collect()
+    }
+
     fn put(&mut self, parcel: Parcel) -> u32 {
         let number = self.free.pop().unwrap_or_else(|| {
             self.slots.push(None);

@@ -11,12 +11,14 @@ use crate::plan::{Expect, Plan};
 use crate::protocol::{Kinds, NodeId, Protocol, Role, RoleInfo};
 use crate::random::Seed;
 use crate::service::{Operation, Service};
+use crate::uses::Uses;
 
 impl<'a, P: Protocol> Simulation<'a, P> {
     /// Creates the nodes without booting them.
     pub(crate) fn new(plan: &'a Plan, seed: u64, trace_rows: usize) -> Simulation<'a, P> {
         let seed = Seed(seed);
-        let world = world(plan, seed, |role| P::Role::ALL[role].1, words::<P>(), trace_rows);
+        let mut world = world(plan, seed, |role| P::Role::ALL[role].1, words::<P>(), trace_rows);
+        world.uses = Uses::of::<P>(plan);
         let count = plan.nodes.len();
         let mut simulation = Simulation {
             plan,

@@ -27,6 +27,7 @@ use crate::record::{
     FaultBand, Health, MessageCounts, RowKind, StandingChange, Strike, Violation, ViolationKind,
 };
 use crate::time::SimTime;
+use crate::uses::Uses;
 
 /// The digest's word for each thing that happens. The numbers are part of every recorded run.
 #[derive(Clone, Copy, Debug)]
@@ -118,6 +119,7 @@ pub(crate) struct World {
     pub(crate) seed: Seed,
     pub(crate) laws: Arc<Compiled>,
     pub(crate) words: Words,
+    pub(crate) uses: Option<Uses>,
 }
 
 impl World {
@@ -163,6 +165,7 @@ impl World {
             seed,
             laws,
             words,
+            uses: None,
         }
     }
 

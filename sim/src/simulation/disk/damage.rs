@@ -4,7 +4,7 @@
 use std::fmt::Debug;
 
 use super::troubles::Troubles;
-use super::{Disk, Write};
+use super::{Activity, Disk, Write};
 use crate::protocol::Survivor;
 use crate::random::{Chance, Stream, scale};
 use crate::time::SimTime;
@@ -25,6 +25,9 @@ pub(crate) trait Store {
     /// How many durable records there are.
     fn records(&self) -> usize;
     fn is_syncing(&self) -> bool;
+    fn activity(&self) -> Activity;
+    /// Whether a node that starts now finds an unreadable record.
+    fn has_unreadable(&self) -> bool;
     /// Whether a durable record is unreadable or soon will be, or the disk was emptied.
     fn is_damaged(&self) -> bool;
     /// A crash is about to lose what is pending: some of what the sync under way covers has reached
@@ -60,6 +63,16 @@ impl<R: Debug, H> Store for Disk<R, H> {
 
     fn is_syncing(&self) -> bool {
         self.0.as_ref().is_some_and(|drive| drive.syncing.is_some())
+    }
+
+    fn activity(&self) -> Activity {
+        let Some(drive) = &self.0 else { return Activity::default() };
+        Activity { is_awaited: !drive.held.is_empty(), ..drive.activity }
+    }
+
+    fn has_unreadable(&self) -> bool {
+        let misreads = self.troubles().is_some_and(Troubles::misreads);
+        self.durable().iter().any(|record| misreads || matches!(record, Survivor::Damaged))
     }
 
     fn is_damaged(&self) -> bool {

@@ -27,6 +27,18 @@ pub(crate) enum Write<R> {
     Rewrite(Vec<R>),
 }
 
+/// Counters that show whether a fault of a disk affected its node.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Activity {
+    /// Whether an effect waits for the disk now. Only [`Store::activity`] sets this.
+    pub(crate) is_awaited: bool,
+    /// Effects that had to wait for a sync.
+    pub(crate) waits: u64,
+    pub(crate) failed_syncs: u64,
+    /// Crashes that lost pending writes.
+    pub(crate) lossy_crashes: u64,
+}
+
 /// The disk of one node; made when something is first handed to it.
 #[derive(Debug)]
 pub(crate) struct Disk<R, H>(Option<Box<Drive<R, H>>>);
@@ -48,6 +60,7 @@ struct Drive<R, H> {
     troubles: Option<Box<Troubles>>,
     /// A sync failed, and the node has not been told yet.
     untold: bool,
+    activity: Activity,
 }
 
 impl<R, H> Default for Disk<R, H> {
@@ -70,6 +83,7 @@ impl<R, H> Disk<R, H> {
             return Some(effect);
         };
         drive.held.push_back((drive.handed, effect));
+        drive.activity.waits += 1;
         None
     }
 
@@ -128,6 +142,7 @@ impl<R, H> Default for Drive<R, H> {
             station: Station::default(),
             troubles: None,
             untold: false,
+            activity: Activity::default(),
         }
     }
 }
@@ -147,6 +162,7 @@ impl<R, H> Drive<R, H> {
         let writes = upto - self.synced;
         if self.troubles.is_some() && self.refuses(writes) {
             let lost = self.refuse(now);
+            self.activity.failed_syncs += 1;
             // Until the node hears of it, what it does rests on what is lost: nothing reaches the
             // disk, and what waits for the disk waits.
             self.untold = true;
@@ -177,6 +193,7 @@ impl<R, H> Drive<R, H> {
 
     fn crash(&mut self, now: SimTime) -> usize {
         let lost = self.pending.len();
+        self.activity.lossy_crashes += u64::from(lost > 0);
         while let Some((since, _)) = self.pending.pop_front() {
             self.station.leave(now, since);
         }

@@ -76,6 +76,11 @@ impl Troubles {
         self.unreadable.push((strike, draw));
     }
 
+    /// Whether a read error is active.
+    pub(super) fn misreads(&self) -> bool {
+        !self.unreadable.is_empty()
+    }
+
     /// It can be read again.
     pub(crate) fn read_well(&mut self, strike: usize) {
         self.unreadable.retain(|(other, _)| *other != strike);

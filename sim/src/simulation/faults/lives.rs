@@ -123,6 +123,7 @@ impl<'a> dyn Engine<'a> + '_ {
         let world = self.world_mut();
         world.digest(Tag::Exit, u64::from(id.0), lost.writes, 0);
         world.count("exits", 1);
+        *world.faults.exits.entry(id).or_default() += 1;
         world.causes(Causes::comes_from_within);
         world.trace(RowKind::Fault, Some(id), || format!("ends itself: {reason}{lost}"));
         self.bury(id);
@@ -154,7 +155,7 @@ impl<'a> dyn Engine<'a> + '_ {
 
     /// A process is started: it boots when it is ready, which may be at once.
     fn start(&mut self, id: NodeId) {
-        let Some(takes) = self.node_mut(id).cold_start() else { return self.boot(id) };
+        let Some(takes) = self.node_mut(id).cold_start() else { return self.boot_again(id) };
         let world = self.world_mut();
         world.trace(RowKind::Fault, Some(id), || format!("starts, which takes {takes}"));
         let (at, band) = (world.now.after(takes), world.bands.len());
@@ -176,6 +177,11 @@ impl<'a> dyn Engine<'a> + '_ {
             let world = self.world_mut();
             world.bands[band].to_ns = Some(world.now.0);
         }
+        self.boot_again(id);
+    }
+
+    fn boot_again(&mut self, id: NodeId) {
+        self.observe_boot(id);
         self.boot(id);
     }
 

@@ -6,6 +6,7 @@
 mod clocks;
 mod cuts;
 mod disks;
+mod effects;
 mod lives;
 mod targets;
 mod weather;
@@ -21,6 +22,8 @@ use crate::plan::{DiskFault, Fault};
 use crate::protocol::NodeId;
 use crate::record::{self, FaultBand, RowKind, Turn};
 
+pub(super) use effects::Ineffective;
+use effects::Observations;
 pub(crate) use when::FaultLaws;
 use when::{Strike, Triggers};
 use work::CrashLoops;
@@ -41,6 +44,9 @@ pub(crate) struct Faults {
     disks_hit: SortedMap<usize, Vec<NodeId>>,
     /// The faults that wait for something to happen.
     pub(crate) triggers: Triggers,
+    observed: Observations,
+    /// How often each process has exited by itself.
+    pub(super) exits: SortedMap<NodeId, u32>,
 }
 
 /// What a strike that found somebody did, for the record.
@@ -92,6 +98,7 @@ impl<'a> dyn Engine<'a> + '_ {
         };
         self.a_fault_did_something();
         self.keep(strike, &struck);
+        self.observe(strike, &struck.nodes);
         let Struck { kind, label, nodes, begins, ends, is_instant, .. } = struck;
         if !begins.is_empty() {
             self.world_mut().trace(RowKind::Fault, None, || begins);
@@ -148,6 +155,7 @@ impl<'a> dyn Engine<'a> + '_ {
         }
         self.a_fault_did_something();
         self.own_end(strike);
+        self.observe_end(strike);
         self.close_band(strike);
         let held = self.faults_mut().held.remove(&strike).unwrap_or_default();
         let plan = self.plan();

@@ -6,6 +6,7 @@ use crate::plan::Target;
 use crate::protocol::NodeId;
 use crate::random::Stream;
 use crate::simulation::engine::{Actor, Engine};
+use crate::uses::Feature;
 
 impl<'a> dyn Engine<'a> + '_ {
     /// The nodes a target means at this instant, each once. What is drawn comes from the strike's own
@@ -98,7 +99,13 @@ impl<'a> dyn Engine<'a> + '_ {
     }
 
     fn leader(&self) -> Option<NodeId> {
-        let mut leaders = self.live(|node| node.standing().rank == "leader");
+        let ranks = self.world().leader_ranks();
+        if let Some(uses) = self.world().uses.filter(|_| ranks.is_empty()) {
+            let leads =
+                |id: &NodeId| uses.has_on(Feature::Leader, self.plan().nodes[id.index()].role);
+            return self.live(|_| true).into_iter().find(leads);
+        }
+        let mut leaders = self.live(|node| ranks.contains(&node.standing().rank));
         leaders.compact_sort_by_key(|id| self.node(*id).standing().epoch);
         leaders.pop()
     }

@@ -11,6 +11,7 @@
 mod address;
 mod cuts;
 mod laws;
+mod observed;
 mod routes;
 #[cfg(test)]
 mod tests;
@@ -94,6 +95,9 @@ pub(crate) struct Network {
     wire_of: BTreeMap<Line, u32>,
     /// While links of the topology are cut: the routes over the others.
     detours: Option<Routes>,
+    /// The observed faults that have applied to no message yet, and those that have.
+    unmet: Vec<usize>,
+    met: Vec<usize>,
 }
 
 impl Network {
@@ -118,6 +122,8 @@ impl Network {
             wires: Vec::new(),
             wire_of: BTreeMap::new(),
             detours: None,
+            unmet: Vec::new(),
+            met: Vec::new(),
         }
     }
 
@@ -182,6 +188,7 @@ impl Network {
     /// The same where there is more to know than latency and loss.
     #[inline(never)]
     fn fate_amid_rules(&mut self, now: SimTime, at: Address, drawn: Drawn) -> Fate {
+        self.note_sent(at);
         if self.is_cut(at.from(), at.to()) {
             return Fate::Cut;
         }
@@ -304,6 +311,7 @@ impl Network {
     /// Ends what a fault began.
     pub(crate) fn heal(&mut self, fault: usize) {
         self.weather.end(fault);
+        self.unmet.retain(|other| *other != fault);
         self.bursts.retain(|(of, _)| *of != Some(fault));
         self.weather_changes();
     }

@@ -138,6 +138,19 @@ impl Weather {
             + kept(&mut self.clogs, keep);
     }
 
+    /// Whether a cut or a window of this fault covers a message.
+    pub(super) fn applies(&self, fault: usize, at: Address) -> bool {
+        fn covers<T>(windows: &Windows<T>, fault: usize, at: Address) -> bool {
+            windows.iter().any(|(window, _)| window.fault == fault && window.scope.holds(at))
+        }
+        self.cuts.iter().any(|cut| cut.fault == fault && cut.shape.severs(at.from(), at.to()))
+            || [&self.loss, &self.duplicate, &self.corrupt].iter().any(|all| covers(all, fault, at))
+            || covers(&self.latency, fault, at)
+            || covers(&self.burst, fault, at)
+            || covers(&self.bandwidth, fault, at)
+            || covers(&self.clogs, fault, at)
+    }
+
     pub(super) fn loss(&self, at: Address) -> Chance {
         highest(&self.loss, at)
     }

@@ -74,7 +74,9 @@ impl<'a> dyn Engine<'a> + '_ {
         let is_scripted = world.by_hand && !world.network.is_cut(from, to);
         let kind = u16::try_from(kind).expect("a protocol has few kinds of messages");
         let (nth, _) = self.transport().sent.raise(from.0, to.0, kind);
-        let number = self.add_packet(Address::new(from, to, kind, nth), bytes);
+        let at = Address::new(from, to, kind, nth);
+        self.world_mut().network.note_sent(at);
+        let number = self.add_packet(at, bytes);
         let transport = self.transport();
         if transport.packets.len() <= number as usize {
             transport.packets.resize(number as usize + 1, None);

@@ -1,0 +1,112 @@
+//! How operations that failed or timed out count against latency and recovery, and in the headline.
+
+use super::ledger::{Ledger, Row, Status};
+use super::progress::UNANSWERED;
+use crate::record::Warning;
+use crate::time::{SimTime, Span};
+
+/// Fewer failures than this can be chance, and do not qualify the headline.
+const NOTABLE: u64 = 20;
+
+/// Failures beyond the tolerated share that show that a service has not recovered.
+const EXCESS: u64 = 5;
+
+impl Row {
+    /// Whether the operation failed, timed out, or is still unanswered at `end`.
+    fn is_lost(&self, end: SimTime) -> bool {
+        match self.status {
+            Status::Ok => false,
+            Status::Open => end.since(self.called) >= UNANSWERED,
+            Status::Failed | Status::Unknown => true,
+        }
+    }
+}
+
+/// The share of lost operations, per thousand.
+fn lost_per_mille(rows: &[Row], end: SimTime) -> u64 {
+    let lost = rows.iter().filter(|row| row.is_lost(end)).count() as u64;
+    lost * 1000 / rows.len().max(1) as u64
+}
+
+impl Ledger {
+    /// The operations that were called in a window and ended, but not as a success within it. Each
+    /// comes with the time that it waited in the window, which is a lower bound on its latency.
+    pub(super) fn unserved(
+        &self,
+        window: (SimTime, SimTime),
+    ) -> impl Iterator<Item = (&Row, Span)> {
+        let is_unserved = move |row: &&Row| match row.status {
+            Status::Open => false,
+            Status::Ok => row.ended >= window.1,
+            Status::Failed | Status::Unknown => true,
+        };
+        let rows = self.rows.iter().filter(move |row| row.is_called_in(window));
+        rows.filter(is_unserved).map(move |row| (row, row.ended.min(window.1).since(row.called)))
+    }
+
+    /// The operations that were called after `healed`, up to the last one that failed at a clearly
+    /// higher rate than before `first_fault`. Empty if the rate was normal from `healed` on.
+    ///
+    /// This is the change point of a cumulative sum (Page 1954): the prefix in which failures exceed
+    /// the tolerated share by the most.
+    pub(super) fn aftermath(&self, first_fault: SimTime, healed: SimTime, end: SimTime) -> &[Row] {
+        let place = |at: SimTime| self.rows.partition_point(|row| row.called < at);
+        let before = &self.rows[..place(first_fault)];
+        // Operations that the first fault caught are not part of the baseline.
+        let is_settled = |row: &&Row| row.status != Status::Open && row.ended < first_fault;
+        let (all, lost) = before
+            .iter()
+            .filter(is_settled)
+            .fold((0u64, 0u64), |(all, lost), row| (all + 1, lost + u64::from(row.is_lost(end))));
+        let usual = lost * 1000 / all.max(1);
+        let tolerated = (usual * 3 / 2 + 100).min((usual + 1000) / 2);
+        let after = &self.rows[place(healed)..];
+        let (mut lost, mut worst) = (0u64, (0, EXCESS * 1000));
+        for (count, row) in (1..).zip(after) {
+            lost += u64::from(row.is_lost(end));
+            let excess = (lost * 1000).saturating_sub(count as u64 * tolerated);
+            if excess > worst.1 {
+                worst = (count, excess);
+            }
+        }
+        &after[..worst.0]
+    }
+
+    /// Whether too few operations follow an [aftermath](Ledger::aftermath) to show that it is over.
+    /// The last ones cannot have timed out yet.
+    pub(super) fn ends_with(&self, aftermath: &[Row]) -> bool {
+        let (Some(failed), Some(last)) = (aftermath.last(), self.rows.last()) else { return false };
+        let later = self.rows.iter().rev().take_while(|row| row.called > failed.called).count();
+        last.called.since(failed.called).0 < 2 * UNANSWERED.0 && later * 10 < aftermath.len()
+    }
+
+    /// Names a collapse, or a large share of failures. `calm_since` is the end of the last fault, or
+    /// `None` while a fault lasts.
+    pub(super) fn failure_warning(
+        &self,
+        calm_since: Option<SimTime>,
+        end: SimTime,
+    ) -> Option<Warning> {
+        let counts = self.counts();
+        if counts.ok == 0 || counts.called - counts.ok < NOTABLE {
+            return None;
+        }
+        let lost = self.rows.iter().filter(|row| row.is_lost(end)).count() as u64;
+        let tenth = self.rows.len() / 10;
+        let (first, last) = (&self.rows[..tenth], &self.rows[self.rows.len() - 2 * tenth..]);
+        let is_calm = calm_since.zip(last.first()).is_some_and(|(since, row)| since <= row.called);
+        let at_the_end = lost_per_mille(last, end);
+        let text = if lost < NOTABLE {
+            return None;
+        } else if is_calm && at_the_end >= 250 && at_the_end > 4 * lost_per_mille(first, end) {
+            "collapse without an active fault; operations that failed or timed out"
+        } else if lost * 2 > counts.called {
+            "most operations failed or timed out"
+        } else if lost * 10 > counts.called {
+            "over 10% of the operations failed or timed out"
+        } else {
+            return None;
+        };
+        Some(Warning { text: text.to_owned(), count: Some(lost) })
+    }
+}

@@ -1,0 +1,243 @@
+//! Finds the scripted faults that had no effect on a run. Nothing here changes the run.
+
+use rehearsal_core::sorted::SortedSet;
+
+use crate::plan::{Change, DiskFault, Expect, Fault, FaultCheck, Target, Weather};
+use crate::protocol::NodeId;
+use crate::simulation::disk::Activity;
+use crate::simulation::engine::Engine;
+use crate::uses::{Feature, Uses};
+
+/// What is known so far about the effects of the plan's faults.
+#[derive(Debug, Default)]
+pub(super) struct Observations {
+    /// The faults that hit a node at least once, by index in the plan.
+    hit: SortedSet<usize>,
+    /// Those for which that is enough.
+    effective: SortedSet<usize>,
+    disks: Vec<FaultyDisk>,
+}
+
+/// One disk during one occurrence of a fault.
+#[derive(Debug)]
+struct FaultyDisk {
+    strike: usize,
+    node: NodeId,
+    at_start: Activity,
+    /// `None` while the fault lasts.
+    at_end: Option<Activity>,
+    /// Whether the node started and found an unreadable record.
+    was_misread: bool,
+}
+
+/// A scripted fault that tested nothing.
+pub(in crate::simulation) struct Ineffective {
+    /// Its index in the plan.
+    pub(in crate::simulation) fault: usize,
+    pub(in crate::simulation) reason: String,
+    /// Whether another seed could give it an effect.
+    pub(in crate::simulation) is_by_chance: bool,
+}
+
+impl<'a> dyn Engine<'a> + '_ {
+    fn observes_faults(&self) -> bool {
+        self.plan().settings().fault_check == FaultCheck::Observed && self.world().uses.is_some()
+    }
+
+    /// Starts to observe an occurrence of a fault that has found its targets.
+    pub(super) fn observe(&mut self, strike: usize, nodes: &[NodeId]) {
+        let (plan, index) = (self.plan(), self.faults().strikes[strike].fault);
+        let Some(uses) = self.world().uses.filter(|_| self.observes_faults()) else { return };
+        self.faults_mut().observed.hit.insert(index);
+        let fault = &plan.faults[index].fault;
+        let is_effective = match Feature::needed_by(fault) {
+            Some(Feature::Disk) => {
+                for node in nodes.iter().copied() {
+                    let disk = FaultyDisk {
+                        strike,
+                        node,
+                        at_start: self.activity(node),
+                        at_end: None,
+                        was_misread: false,
+                    };
+                    self.faults_mut().observed.disks.push(disk);
+                }
+                false
+            }
+            Some(feature) => {
+                nodes.iter().any(|id| uses.has_on(feature, plan.nodes[id.index()].role))
+            }
+            None if is_in_network(fault) => {
+                self.observe_network(strike, fault);
+                false
+            }
+            None => true,
+        };
+        if is_effective {
+            self.faults_mut().observed.effective.insert(index);
+        }
+    }
+
+    fn observe_network(&mut self, strike: usize, fault: &Fault) {
+        self.world_mut().network.observe(strike);
+        let is_bandwidth =
+            matches!(fault, Fault::Weather(Weather { change: Change::Bandwidth(_), .. }));
+        // These also act on messages that were sent earlier.
+        if is_bandwidth || (self.plan().settings().drop_in_flight && is_cut(fault)) {
+            let mut in_flight = self.world().parcels.addresses();
+            in_flight.extend(self.under_way().iter().map(|(_, at, _)| *at));
+            in_flight.into_iter().for_each(|at| self.world_mut().network.note_sent(at));
+        }
+    }
+
+    /// Records the state of the disks when an occurrence of a fault ends.
+    pub(super) fn observe_end(&mut self, strike: usize) {
+        let mut disks = std::mem::take(&mut self.faults_mut().observed.disks);
+        for disk in disks.iter_mut().rev().skip_while(|disk| disk.strike != strike) {
+            if disk.strike != strike {
+                break;
+            }
+            disk.at_end = Some(self.activity(disk.node));
+        }
+        self.faults_mut().observed.disks = disks;
+    }
+
+    /// Records whether a node that is about to start will find an unreadable record.
+    pub(super) fn observe_boot(&mut self, id: NodeId) {
+        if self.faults().observed.disks.is_empty() || !self.node(id).disk().has_unreadable() {
+            return;
+        }
+        let disks = self.faults_mut().observed.disks.iter_mut();
+        // Damage has no end, and a read error applies only until its end.
+        for disk in disks.filter(|disk| disk.node == id && disk.at_end.is_none()) {
+            disk.was_misread = true;
+        }
+    }
+
+    fn activity(&self, id: NodeId) -> Activity {
+        self.node(id).disk().activity()
+    }
+
+    /// The scripted faults that had no effect, in the order of the plan.
+    pub(in crate::simulation) fn ineffective_faults(&self) -> Vec<Ineffective> {
+        let plan = self.plan();
+        let scripted = match plan.settings().fault_check {
+            FaultCheck::Off => return Vec::new(),
+            FaultCheck::Possible(count) => count,
+            FaultCheck::Observed => plan.faults.len(),
+        };
+        let Some(uses) = self.world().uses else { return Vec::new() };
+        let check = |(index, fault): (usize, &Fault)| {
+            if let Some(feature) = uses.missing_for(fault, plan) {
+                let subject =
+                    if uses.has(feature) { "its target" } else { self.world().words.protocol };
+                let reason =
+                    format!("{subject} {}; {}", Uses::problem(feature), uses.help(feature));
+                return Some(Ineffective { fault: index, reason, is_by_chance: false });
+            }
+            let reason = self.observes_faults().then(|| self.why_ineffective(index, fault))??;
+            Some(Ineffective { fault: index, reason: reason.to_owned(), is_by_chance: true })
+        };
+        let faults = plan.faults.iter().take(scripted).map(|planned| &planned.fault);
+        faults.enumerate().filter_map(check).collect()
+    }
+
+    fn why_ineffective(&self, index: usize, fault: &Fault) -> Option<&'static str> {
+        let faults = self.faults();
+        // A restart may be a precaution after other faults.
+        let is_precaution =
+            fault.repairs() && self.plan().faults.iter().any(|other| !other.fault.repairs());
+        let is_optional = self.plan().settings().optional_faults.contains(&index);
+        if is_precaution || is_optional || faults.observed.effective.contains(&index) {
+            return None;
+        }
+        if !faults.occurred.contains(&index) {
+            return Some(
+                "its time or trigger never came; if that is intended, set `optional = true`",
+            );
+        }
+        if !faults.observed.hit.contains(&index) {
+            return self.why_missed(fault);
+        }
+        let is_its = |strike: usize| faults.strikes[strike].fault == index;
+        match fault {
+            Fault::Disk { fault, .. } => {
+                let mut disks = faults.observed.disks.iter().filter(|disk| is_its(disk.strike));
+                (!disks.any(|disk| self.affected(disk, fault))).then_some(unaffected_disk(fault))
+            }
+            _ if !is_in_network(fault) => Some("its target does not read the wall clock"),
+            _ if self.world().network.met().iter().any(|strike| is_its(*strike)) => None,
+            Fault::Partition(_) | Fault::Bridge(_) | Fault::Ring => Some(
+                "no message was sent across it; to cut a node off from clients or other roles, name \
+                 them in a `partition`",
+            ),
+            _ => Some("no message that it applies to was sent while it lasted"),
+        }
+    }
+
+    /// A scenario that bounds the number of misses expects them.
+    fn why_missed(&self, fault: &Fault) -> Option<&'static str> {
+        let is_bounded = |metric: &str| {
+            let mut all = self.plan().expectations.iter();
+            all.any(|one| matches!(&one.expect, Expect::Metric { name, .. } if name == metric))
+        };
+        let is_withheld = matches!(fault, Fault::Disk { fault, .. } if fault.is_instant())
+            && self.world().metrics.get("damage_withheld").is_some();
+        if is_bounded("faults_missed") || (is_withheld && is_bounded("damage_withheld")) {
+            None
+        } else if is_withheld {
+            Some("the damage budget withheld it; set `disk.damage = \"beyond_budget\"`")
+        } else if fault.targets().contains(&&Target::Leader) {
+            Some("it hit no node; to wait for a leader, inject it later or with `on`")
+        } else {
+            Some("it hit no node")
+        }
+    }
+
+    fn affected(&self, disk: &FaultyDisk, fault: &DiskFault) -> bool {
+        let (start, now) = (disk.at_start, self.activity(disk.node));
+        let end = disk.at_end.unwrap_or(now);
+        match fault {
+            DiskFault::Stall | DiskFault::Slow(_) => {
+                start.is_awaited
+                    || end.waits > start.waits
+                    || now.lossy_crashes > start.lossy_crashes
+            }
+            DiskFault::Full | DiskFault::WriteError => end.failed_syncs > start.failed_syncs,
+            _ => disk.was_misread,
+        }
+    }
+}
+
+fn unaffected_disk(fault: &DiskFault) -> &'static str {
+    match fault {
+        DiskFault::Stall | DiskFault::Slow(_) => {
+            "its target did not wait for the disk, so the fault could not delay it; use a `slow` or \
+             `pause` fault, or a setting that syncs writes"
+        }
+        DiskFault::Full | DiskFault::WriteError => "its target synced no write that could fail",
+        _ => {
+            "its target never read the damage: nodes read their disks only when they start; add a \
+             `crash` with `restart_after`"
+        }
+    }
+}
+
+fn is_cut(fault: &Fault) -> bool {
+    matches!(
+        fault,
+        Fault::Partition(_)
+            | Fault::OneWay { .. }
+            | Fault::Bridge(_)
+            | Fault::Ring
+            | Fault::CutLinks(_)
+    )
+}
+
+fn is_in_network(fault: &Fault) -> bool {
+    is_cut(fault)
+        || matches!(
+            fault,
+            Fault::Loss(_) | Fault::Latency(_) | Fault::Weather(_) | Fault::Swizzle(_)
+        )
+}

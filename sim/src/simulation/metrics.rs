@@ -1,0 +1,126 @@
+//! Collects a run's metrics, and finds those that it did not measure.
+
+use std::borrow::Cow;
+
+use super::engine::Engine;
+use super::leadership::{CANDIDATE, Leadership};
+use super::ledger::EVER;
+use crate::assessment::Assessment;
+use crate::catalog::WORLD_METRICS;
+use crate::record::Metrics;
+use crate::uses::Feature;
+
+pub(super) const NO_LEADER: &str = "the protocol reports no leader";
+
+/// The endings of the names of measurements. Unlike a counter, a measurement needs a sample.
+const UNITS: [&str; 6] = ["_ns", "_us", "_ms", "_milli", "_max", "_min"];
+
+const OF_DISKS: [&str; 6] = [
+    "records_damaged",
+    "records_misread",
+    "writes_failed",
+    "writes_misdirected",
+    "writes_survived",
+    "writes_torn",
+];
+
+impl<'a> dyn Engine<'a> + '_ {
+    /// The protocol's and the simulator's counters, including those that are zero.
+    pub(super) fn metrics(&self) -> Metrics {
+        let world = self.world();
+        let m = &world.messages;
+        let unavailable = world.ledger.unavailable(EVER, world.now);
+        let ranks = world.leader_ranks();
+        let leads = ranks.iter().any(|rank| world.words.ranks.contains(rank));
+        let leadership = leads.then(|| Leadership::of(&world.standings, ranks, world.now));
+        let leadership = leadership.unwrap_or_default();
+        let of_the_world = [
+            ("messages_sent", m.sent),
+            ("messages_duplicated", m.duplicated),
+            ("messages_lost", m.dropped.loss),
+            ("messages_cut", m.dropped.cut),
+            ("messages_to_down", m.dropped.down),
+            ("messages_refused", m.dropped.refused),
+            ("messages_corrupt", m.dropped.corrupt),
+            ("messages_overflowed", m.dropped.overflow),
+            ("messages_unroutable", m.dropped.no_route),
+            ("leaders_max", u64::from(self.leaders(EVER))),
+            ("leaderless_ns", leadership.leaderless_ns),
+            ("failover_ns", leadership.failover_ns),
+            ("epochs_without_leader", leadership.epochs_without_leader),
+            ("unavailable_ns", unavailable.0),
+            ("bug_evaluations", self.bugs().evaluations()),
+        ];
+        let of_the_world = of_the_world
+            .map(|(name, value)| (Cow::Borrowed(name), i64::try_from(value).unwrap_or(i64::MAX)));
+        let probes = world.words.probes.iter().map(|probe| &probe.name);
+        let declared = world.words.metrics.iter().chain(WORLD_METRICS).chain(probes);
+        let mut metrics: Metrics = declared.map(|name| (Cow::Borrowed(*name), 0)).collect();
+        self.add_reported(&mut metrics);
+        metrics.extend(of_the_world);
+        if !self.bugs().any() {
+            metrics.remove("bug_evaluations");
+        }
+        metrics
+    }
+
+    /// Adds the metrics that were counted or sampled at least once.
+    fn add_reported(&self, metrics: &mut Metrics) {
+        let world = self.world();
+        world.end_to_end.report(metrics);
+        metrics.extend(world.metrics.iter().map(|(name, value)| (Cow::Borrowed(name), value)));
+        let most = |(name, value)| (Cow::Owned(format!("{name}_max")), value);
+        metrics.extend(world.gauges.iter().map(most));
+        let nodes = self.plan().nodes.iter().map(|node| (node.name.as_str(), node.role));
+        let by_node = world.by_node.metrics(world.now, &nodes.collect::<Vec<_>>());
+        metrics.extend(by_node.into_iter().map(|(name, value)| (Cow::Owned(name), value)));
+    }
+
+    /// The leadership metrics that the protocol's declaration rules out, and the reason.
+    pub(super) fn unmeasured_leadership(&self) -> (&'static [&'static str], &'static str) {
+        let world = self.world();
+        if world.leader_ranks().is_empty() {
+            (&["leaderless_ns", "failover_ns", "leaders_max", "epochs_without_leader"], NO_LEADER)
+        } else if world.uses.is_some() && !world.words.ranks.contains(&CANDIDATE) {
+            (&["epochs_without_leader"], "the protocol reports no candidates")
+        } else {
+            (&[], "")
+        }
+    }
+
+    /// Why a metric of the simulator is zero because the part that it measures was not in use.
+    pub(super) fn why_idle(&self, name: &str) -> Option<&'static str> {
+        let world = self.world();
+        let uses = world.uses?;
+        let is_of_connections = name.starts_with("connections_") || name == "packets_retransmitted";
+        if OF_DISKS.contains(&name) && !uses.has(Feature::Disk) {
+            Some("the protocol writes nothing to disk")
+        } else if is_of_connections && world.transport.is_none() {
+            Some("connections are not simulated; set `network.connections = true`")
+        } else if name.starts_with("processor_") && world.gauges.get("processor_queue").is_none() {
+            Some("no input was queued for a processor; set `processor.step`")
+        } else if name == "leaders_max" {
+            Some("there was no leader")
+        } else {
+            None
+        }
+    }
+
+    /// Whether a measurement of the protocol is zero only because it has no sample. A bound of zero
+    /// on a duration asserts that something never happens, so only a gauge then needs one.
+    pub(super) fn lacks_sample(
+        &self,
+        name: &str,
+        is_positive_bound: bool,
+        run: &Assessment,
+    ) -> bool {
+        let needs_sample = name.ends_with("_max")
+            || (is_positive_bound && UNITS.iter().any(|unit| name.ends_with(unit)));
+        if !needs_sample || self.world().uses.is_none() || run.computed.contains(&name) {
+            return false;
+        }
+        let mut reported = Metrics::new();
+        self.add_reported(&mut reported);
+        !reported.contains_key(name)
+    }
+}

@@ -1,0 +1,182 @@
+//! The parts of the simulated environment that a protocol depends on.
+//!
+//! A protocol that implements [`Protocol::uses`] gets warnings about scenario keys that cannot matter
+//! to it. Its runs are inconclusive if a scripted fault has no effect, or if an expectation bounds a
+//! metric that it does not measure.
+
+use crate::catalog::open;
+use crate::plan::{DiskFault, Fault, Plan, Target};
+use crate::protocol::{Protocol, Role};
+
+/// A part of the environment that only some protocols use.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Feature {
+    /// Writes to disk: `[disk]` and the disk faults. This implies [`Feature::Exit`], because a node
+    /// usually exits when a write fails.
+    Disk,
+    /// Calls [`Effects::wall`](crate::effects::Effects::wall): `clock.offset` and the faults that
+    /// change the wall clock.
+    WallClock,
+    /// Reads [`Ask::key`](crate::service::Ask::key): `workload.keys` and `workload.hot`.
+    Keys,
+    /// Reads [`Ask::size`](crate::service::Ask::size): `workload.size`.
+    RequestSize,
+    /// Calls [`Effects::exit`](crate::effects::Effects::exit): `[supervisor]`.
+    Exit,
+    /// Calls [`Effects::work`](crate::effects::Effects::work), so that `processor.cores` and
+    /// `processor.queue` matter without a processing time in the scenario.
+    Work,
+    /// Has a node that the fault target `leader` selects. See also [`Uses::leader`].
+    Leader,
+}
+
+const FEATURES: usize = Feature::Leader as usize + 1;
+
+/// The features that a protocol uses with given settings.
+///
+/// ```
+/// # use rehearsal_sim::authoring::ClientServer;
+/// # use rehearsal_sim::uses::{Feature, Uses};
+/// let uses = Uses::default()
+///     .on(Feature::Disk, &[ClientServer::Server])
+///     .with(Feature::Keys)
+///     .leader(&["primary"])
+///     .hint(Feature::RequestSize, "set `store.value_size`");
+/// assert!(uses.has(Feature::Disk) && !uses.has(Feature::WallClock));
+/// ```
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Uses {
+    /// For each feature, one bit per role.
+    roles: [u64; FEATURES],
+    hints: [Option<&'static str>; FEATURES],
+    /// The values of `Standing::rank` that make a node the leader.
+    pub(crate) leader_ranks: &'static [&'static str],
+}
+
+/// Roles after the 64th share a bit.
+fn bit(role: usize) -> u64 {
+    1 << role.min(63)
+}
+
+impl Uses {
+    /// Adds a feature for all roles.
+    #[must_use]
+    pub fn with(mut self, feature: Feature) -> Uses {
+        self.roles[feature as usize] = u64::MAX;
+        self
+    }
+
+    /// Adds a feature for some roles. With [`Feature::Leader`], `leader` selects a live node of these
+    /// roles, and no leadership metric is measured.
+    #[must_use]
+    pub fn on<R: Role>(mut self, feature: Feature, roles: &[R]) -> Uses {
+        for (index, (role, _)) in R::ALL.iter().enumerate() {
+            self.roles[feature as usize] |= if roles.contains(role) { bit(index) } else { 0 };
+        }
+        self
+    }
+
+    /// Declares the values of [`Standing::rank`](crate::protocol::Standing::rank) that make a node the
+    /// leader. They define the fault target `leader`, `leaders_at_most` and the leadership metrics,
+    /// such as `leaderless_ns`.
+    #[must_use]
+    pub fn leader(self, ranks: &'static [&'static str]) -> Uses {
+        Uses { leader_ranks: ranks, ..self.with(Feature::Leader) }
+    }
+
+    /// Tells users who configure an unused feature what to set instead.
+    #[must_use]
+    pub fn hint(mut self, feature: Feature, help: &'static str) -> Uses {
+        self.hints[feature as usize] = Some(help);
+        self
+    }
+
+    /// Whether any role uses a feature.
+    pub fn has(&self, feature: Feature) -> bool {
+        self.roles[feature as usize] != 0 || (feature == Feature::Exit && self.has(Feature::Disk))
+    }
+
+    /// The declaration for a plan, including the nodes that have their own settings.
+    pub(crate) fn of<P: Protocol>(plan: &Plan) -> Option<Uses> {
+        let mut all = P::uses(open(&plan.config))?;
+        for config in plan.nodes.iter().filter_map(|node| node.config.as_ref()) {
+            let own = P::uses(open(config))?;
+            all.roles.iter_mut().zip(own.roles).for_each(|(all, own)| *all |= own);
+        }
+        Some(all)
+    }
+}
+
+/// For the scenario loader. Not a stable API.
+#[doc(hidden)]
+impl Uses {
+    /// Whether a role, given by its index, uses a feature.
+    pub fn has_on(&self, feature: Feature, role: usize) -> bool {
+        self.roles[feature as usize] & bit(role) != 0
+    }
+
+    /// The feature that a fault needs and that none of its possible targets uses.
+    pub fn missing_for(&self, fault: &Fault, plan: &Plan) -> Option<Feature> {
+        let targets = fault.targets();
+        if targets.contains(&&Target::Leader) && !self.has(Feature::Leader) {
+            return Some(Feature::Leader);
+        }
+        let feature = Feature::needed_by(fault)?;
+        let is_used = match targets.first()? {
+            Target::Nodes(nodes) => {
+                nodes.iter().any(|node| self.has_on(feature, plan.nodes[node.index()].role))
+            }
+            Target::Any | Target::Minority | Target::Majority => self.has_on(feature, 0),
+            _ => self.has(feature),
+        };
+        (!is_used).then_some(feature)
+    }
+
+    /// Why settings of a feature cannot matter, as a predicate of the protocol or of some nodes.
+    pub fn problem(feature: Feature) -> &'static str {
+        match feature {
+            Feature::Disk => "writes nothing to disk",
+            Feature::WallClock => "does not read the wall clock",
+            Feature::Keys => "has no keys",
+            Feature::RequestSize => "does not use the workload's request sizes",
+            Feature::Exit => "has no process that exits by itself",
+            Feature::Work => "processes its inputs in no time",
+            Feature::Leader => "has no leader",
+        }
+    }
+
+    /// What to set instead of an unused feature.
+    pub fn help(&self, feature: Feature) -> &'static str {
+        self.hints[feature as usize].unwrap_or(match feature {
+            Feature::Disk => {
+                "to slow a node down, use `processor.step`, or a `slow` or `pause` fault"
+            }
+            Feature::WallClock => {
+                "timers follow the monotonic clock, which `clock.drift` and `clock_drift` change"
+            }
+            Feature::Keys => "to change the load, use `workload.rate` or `workload.users`",
+            Feature::RequestSize => {
+                "to make requests more expensive, use `processor.step` or `network.bandwidth`"
+            }
+            Feature::Exit => "to restart a crashed process, use `restart_after` in its `[[fault]]`",
+            Feature::Work => "set `processor.step` or `processor.cost`, or add a `slow` fault",
+            Feature::Leader => "name a node, such as `\"n1\"`, or use `\"any\"`",
+        })
+    }
+}
+
+impl Feature {
+    /// The feature through which a fault acts, if it is not one that every node has.
+    pub(crate) fn needed_by(fault: &Fault) -> Option<Feature> {
+        match fault {
+            // It also crashes the process.
+            Fault::Disk { fault: DiskFault::Wipe, .. } => None,
+            Fault::Disk { .. } => Some(Feature::Disk),
+            Fault::ClockJump { .. } | Fault::ClockOffset { .. } | Fault::ClockFreeze(_) => {
+                Some(Feature::WallClock)
+            }
+            _ => None,
+        }
+    }
+}
