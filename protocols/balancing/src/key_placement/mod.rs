@@ -38,6 +38,7 @@ use rehearsal_sim::invariant::Invariant;
 use rehearsal_sim::kinds;
 use rehearsal_sim::protocol::{self, Boot, Input, NodeId, Probe, Protocol, Reach, explorable};
 use rehearsal_sim::simulation::Digest;
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 
 pub use bugs::Bug;
@@ -153,6 +154,10 @@ impl Protocol for KeyPlacement {
     type Timer = Timer;
     type Record = u32; // a cache's id
     type Event = Event;
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(Uses::default().on(Feature::Disk, &[Role::Server]).with(Feature::Keys))
+    }
 
     fn boot(boot: Boot<'_, KeyPlacement>, fx: &mut Fx<'_>) -> KeyPlacement {
         match boot.role {

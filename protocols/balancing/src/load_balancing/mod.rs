@@ -49,6 +49,7 @@ use rehearsal_sim::invariant::Invariant;
 use rehearsal_sim::protocol::{
     self, Boot, ConnectionEvent, Input, Kinds, NodeId, Probe, Protocol, RoleInfo, explorable,
 };
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 
 pub use backend::Backend;
@@ -191,6 +192,14 @@ impl Protocol for LoadBalancing {
     type Timer = Timer;
     type Record = (); // nothing is written to disk
     type Event = Event;
+
+    fn uses(config: &Self::Config) -> Option<Uses> {
+        let uses = Uses::default()
+            .with(Feature::Keys)
+            .with(Feature::RequestSize)
+            .on(Feature::Leader, &[Role::Balancer]);
+        Some(if config.deploy.is_some() { uses.with(Feature::Exit) } else { uses })
+    }
 
     fn boot(boot: Boot<'_, LoadBalancing>, fx: &mut Fx<'_>) -> LoadBalancing {
         let balancers = Nodes::of(Role::Balancer, fx);

@@ -41,6 +41,7 @@ use rehearsal_sim::protocol::{
 };
 use rehearsal_sim::random::Chance;
 use rehearsal_sim::time::{LocalTime, Span};
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 
 use bugs::Bug;
@@ -131,6 +132,14 @@ impl Protocol for Services {
         ("cache_hits", "cache hits"),
         ("stale_reads", "stale reads"),
     ];
+
+    fn uses(config: &Self::Config) -> Option<Uses> {
+        let uses = Uses::default()
+            .with(Feature::Keys)
+            .with(Feature::RequestSize)
+            .hint(Feature::Disk, "only a service with `store` in `[services.graph]` has a disk");
+        Some(if config.graph.has_store { uses.on(Feature::Disk, &[Role::Replica]) } else { uses })
+    }
 
     fn boot(boot: Boot<'_, Services>, fx: &mut Fx<'_>) -> Services {
         if fx.incarnation() > 0 {

@@ -26,6 +26,7 @@ use rehearsal_sim::service::Outcome;
 use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{LocalTime, Span};
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 use rehearsal_sim::{kinds, mutant};
 use schemars::JsonSchema;
@@ -228,6 +229,10 @@ impl Protocol for ClockSync {
     type Timer = Timer;
     type Record = (); // nothing is written to disk
     type Event = Event;
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(Uses::default().with(Feature::WallClock))
+    }
 
     fn boot(boot: Boot<'_, ClockSync>, fx: &mut Effects<'_, ClockSync>) -> ClockSync {
         match boot.role {

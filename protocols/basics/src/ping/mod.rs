@@ -28,6 +28,7 @@ use rehearsal_sim::invariant::Invariant;
 use rehearsal_sim::protocol::{self, Boot, Input, NodeId, Probe, Protocol, RoleInfo, explorable};
 use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::time::Span;
+use rehearsal_sim::uses::Uses;
 use rehearsal_sim::view::View;
 use rehearsal_sim::{kinds, mutant};
 use schemars::JsonSchema;
@@ -140,6 +141,10 @@ impl Protocol for Ping {
     type Timer = Timer;
     type Record = (); // nothing is written to disk
     type Event = Event;
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(Uses::default())
+    }
 
     fn boot(boot: Boot<'_, Ping>, fx: &mut Effects<'_, Ping>) -> Ping {
         match boot.role {

@@ -37,6 +37,7 @@ use rehearsal_sim::service::Outcome;
 use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::sorted::SortedSet;
 use rehearsal_sim::time::LocalTime;
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 use rehearsal_sim::{kinds, mutant};
 
@@ -192,6 +193,15 @@ impl Protocol for Transfer {
     type Timer = Timer;
     type Record = (); // nothing is written to disk
     type Event = Event;
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(
+            Uses::default()
+                .with(Feature::WallClock)
+                .with(Feature::Keys)
+                .hint(Feature::RequestSize, "set `transfer.packets` and `transfer.packet_size`"),
+        )
+    }
 
     fn boot(boot: Boot<'_, Transfer>, fx: &mut Fx<'_>) -> Transfer {
         match boot.role {

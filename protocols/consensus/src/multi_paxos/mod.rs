@@ -59,6 +59,7 @@ use rehearsal_sim::kinds;
 use rehearsal_sim::protocol::{
     self, Boot, Input, Probe, Protocol, Reach, RoleInfo, Standing, explorable,
 };
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 
 pub use bugs::Bug;
@@ -183,6 +184,15 @@ impl<M: Machine> Protocol for MultiPaxos<M> {
     type Timer = Timer;
     type Record = Record<M>;
     type Event = Event;
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(
+            Uses::default()
+                .on(Feature::Disk, &[Role::Server])
+                .with(Feature::Keys)
+                .leader(&["leader"]),
+        )
+    }
 
     fn boot(boot: Boot<'_, MultiPaxos<M>>, fx: &mut Fx<'_, M>) -> MultiPaxos<M> {
         match boot.role {

@@ -31,6 +31,7 @@ use rehearsal_sim::protocol::{self, Boot, Input, NodeId, Protocol, Reach, explor
 use rehearsal_sim::service::Service as _;
 use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::time::Span;
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 
 pub use config::Config;
@@ -162,6 +163,10 @@ impl Protocol for NaiveBroadcast {
     type Timer = Timer;
     type Record = Command;
     type Event = Event;
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(Uses::default().on(Feature::Disk, &[Role::Server]).with(Feature::Keys))
+    }
 
     fn boot(boot: Boot<'_, NaiveBroadcast>, fx: &mut Fx<'_>) -> NaiveBroadcast {
         if boot.role == Role::Client {

@@ -51,6 +51,7 @@ use rehearsal_sim::protocol::{
     self, Boot, Input, Probe, Protocol, Reach, RoleInfo, Standing, explorable,
 };
 use rehearsal_sim::simulation::Digest;
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 
 pub use acceptor::Acceptor;
@@ -292,6 +293,14 @@ impl Protocol for Paxos {
     type Timer = Timer;
     type Record = Record;
     type Event = Event;
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(
+            Uses::default()
+                .on(Feature::Disk, &[Role::Acceptor, Role::Proposer])
+                .with(Feature::Keys),
+        )
+    }
 
     fn boot(boot: Boot<'_, Paxos>, fx: &mut Fx<'_>) -> Paxos {
         let Some(records) = disk::restore(boot.disk, fx) else {

@@ -110,6 +110,7 @@ use rehearsal_sim::kinds;
 use rehearsal_sim::protocol::{
     self, Boot, Input, NodeId, Probe, Protocol, Reach, RoleInfo, Standing, explorable,
 };
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 
 pub use bugs::Bug;
@@ -244,6 +245,15 @@ impl<M: Machine> Protocol for Raft<M> {
     type Timer = Timer;
     type Record = Record<M>;
     type Event = Event;
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(
+            Uses::default()
+                .on(Feature::Disk, &[Role::Server])
+                .with(Feature::Keys)
+                .leader(&["leader"]),
+        )
+    }
 
     fn boot(boot: Boot<'_, Raft<M>>, fx: &mut Fx<'_, M>) -> Raft<M> {
         match boot.role {

@@ -27,6 +27,7 @@ use rehearsal_sim::effects::Effects;
 use rehearsal_sim::protocol::{
     self, Boot, Input, NodeId, Probe, Protocol, Reach, RoleInfo, Standing,
 };
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 
 use self::member::Member;
@@ -94,6 +95,10 @@ impl Protocol for Akka {
         ("singleton_starts", "singleton starts"),
         ("members_downed", "members shut down"),
     ];
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(Uses::default().with(Feature::Exit).leader(&["singleton"]))
+    }
 
     fn boot(boot: Boot<'_, Self>, fx: &mut Fx<'_>) -> Self {
         match boot.role {

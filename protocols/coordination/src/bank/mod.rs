@@ -37,6 +37,7 @@ use rehearsal_sim::protocol::{
 use rehearsal_sim::service::Service as _;
 use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::time::Span;
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 
 pub use audit::Auditor;
@@ -221,6 +222,10 @@ impl Protocol for Bank {
     type Timer = Timer;
     type Record = Record;
     type Event = Event;
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(Uses::default().on(Feature::Disk, &[Role::Server]).with(Feature::Keys))
+    }
 
     fn boot(boot: Boot<'_, Bank>, fx: &mut Fx<'_>) -> Bank {
         if boot.role == Role::Client {

@@ -22,6 +22,7 @@ use rehearsal_sim::kinds;
 use rehearsal_sim::protocol::{self, Boot, Input, Probe, Protocol, Reach, RoleInfo, Standing};
 use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::time::Span;
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 
 /// How often a leader gives orders to every broker.
@@ -130,6 +131,15 @@ impl Protocol for Controller {
     type Timer = Timer;
     type Record = raft::Record<KeyValue>;
     type Event = <Raft as Protocol>::Event;
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(
+            Uses::default()
+                .on(Feature::Disk, &[Role::Server])
+                .with(Feature::Keys)
+                .leader(&["leader"]),
+        )
+    }
 
     fn boot(boot: Boot<'_, Controller>, fx: &mut Fx<'_>) -> Controller {
         if boot.role == Role::Broker {

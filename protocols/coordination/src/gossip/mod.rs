@@ -19,6 +19,7 @@ use rehearsal_sim::authoring::{Checks, Peer};
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::protocol::{self, Boot, Input, NodeId, Probe, Protocol, Standing};
 use rehearsal_sim::time::LocalTime;
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 use rehearsal_sim::{declare, kinds};
 
@@ -170,6 +171,11 @@ impl Protocol for Gossip {
         Probe { name: "suspicion_refuted", sentence: "a suspected member proved that it is alive" },
         Probe { name: "member_returned", sentence: "a member that was marked down came back" },
     ];
+
+    fn uses(config: &Self::Config) -> Option<Uses> {
+        let uses = Uses::default();
+        Some(if config.rumours > 0 { uses.with(Feature::WallClock) } else { uses })
+    }
 
     fn boot(_: Boot<'_, Self>, fx: &mut Fx<'_>) -> Self {
         let (me, restarts, config) = (fx.me(), fx.incarnation(), fx.config());

@@ -35,6 +35,7 @@ use rehearsal_sim::protocol::{
     self, Boot, Input, NodeId, Probe, Protocol, Reach, RoleInfo, Standing, explorable,
 };
 use rehearsal_sim::simulation::Digest;
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 
 pub use bugs::Bug;
@@ -186,6 +187,15 @@ impl Protocol for Lock {
     type Timer = Timer;
     type Record = Record;
     type Event = Event;
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(
+            Uses::default()
+                .on(Feature::Disk, &[Role::Server, Role::Store])
+                .with(Feature::Keys)
+                .on(Feature::Leader, &[Role::Server]),
+        )
+    }
 
     fn boot(boot: Boot<'_, Lock>, fx: &mut Fx<'_>) -> Lock {
         if boot.role == Role::Client {

@@ -27,6 +27,7 @@ use rehearsal_sim::authoring::recover;
 use rehearsal_sim::declare;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::protocol::{self, Boot, Input, Probe, Protocol, Reach, RoleInfo, Standing};
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 
 use self::client::Client;
@@ -105,6 +106,16 @@ impl Protocol for Transactions {
         ("compensations", "compensations"),
         ("isolation_anomalies", "kinds of isolation anomaly"),
     ];
+
+    fn uses(config: &Self::Config) -> Option<Uses> {
+        let uses = Uses::default()
+            .on(Feature::Disk, &[Role::Participant, Role::Coordinator])
+            .with(Feature::Keys);
+        Some(match config.mode {
+            Mode::Replicated => uses.leader(&["leader"]),
+            _ => uses.on(Feature::Leader, &[Role::Coordinator]),
+        })
+    }
 
     fn boot(boot: Boot<'_, Self>, fx: &mut Fx<'_>) -> Self {
         match boot.role {

@@ -31,6 +31,7 @@ use rehearsal_sim::effects::Effects;
 use rehearsal_sim::protocol::{
     self, Boot, ConnectionEvent, Input, NodeId, Probe, Protocol, Reach, RoleInfo, Standing,
 };
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 use rehearsal_sim::{declare, kinds};
 
@@ -169,6 +170,15 @@ impl Protocol for ZooKeeper {
         Probe { name: "session_moved", sentence: "a request came from a replaced connection" },
         Probe { name: "client_ahead", sentence: "a server refused a client with a newer zxid" },
     ];
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(
+            Uses::default()
+                .on(Feature::Disk, &[Role::Server, Role::Store])
+                .with(Feature::Keys)
+                .leader(&["leader"]),
+        )
+    }
 
     fn boot(boot: Boot<'_, Self>, fx: &mut Fx<'_>) -> Self {
         match boot.role {

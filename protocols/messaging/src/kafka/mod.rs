@@ -44,6 +44,7 @@ use rehearsal_sim::effects::Effects;
 use rehearsal_sim::protocol::{
     self, Boot, ConnectionEvent, Input, NodeId, Probe, Protocol, Reach, RoleInfo, Standing,
 };
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 
 pub use apps::SendRecords;
@@ -111,6 +112,17 @@ impl Protocol for Kafka {
     const PROBES: &'static [Probe] = metrics::PROBES;
     const RANKS: &'static [&'static str] = &["follower", "leader", controller::ACTIVE, DAMAGED];
     const USES_CONNECTIONS: bool = true;
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(
+            Uses::default()
+                .on(Feature::Disk, &[Role::Broker, Role::Controller])
+                .on(Feature::WallClock, &[Role::Broker, Role::Producer, Role::Consumer])
+                .with(Feature::Keys)
+                .leader(&["leader"])
+                .hint(Feature::RequestSize, "set `kafka.record_size`"),
+        )
+    }
 
     fn boot(boot: Boot<'_, Self>, fx: &mut Fx<'_>) -> Self {
         Kafka(match boot.role {

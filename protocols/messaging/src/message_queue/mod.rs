@@ -18,6 +18,7 @@ use rehearsal_sim::history::CallId;
 use rehearsal_sim::protocol::{self, Boot, Input, NodeId, Protocol, Reach, RoleInfo};
 use rehearsal_sim::sorted::SortedSet;
 use rehearsal_sim::time::LocalTime;
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 use rehearsal_sim::{declare, kinds, message};
 
@@ -134,6 +135,15 @@ impl Protocol for MessageQueue {
         ("dead_letters", "dead letters"),
         ("backlog_max", "largest backlog"),
     ];
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(
+            Uses::default()
+                .on(Feature::Disk, &[Role::Broker])
+                .on(Feature::WallClock, &[Role::Producer, Role::Consumer])
+                .with(Feature::Keys),
+        )
+    }
 
     fn boot(boot: Boot<'_, Self>, fx: &mut Fx<'_>) -> Self {
         match boot.role {

@@ -33,6 +33,7 @@ use rehearsal_sim::protocol::{
 use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::Span;
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 use rehearsal_sim::{kinds, mutant};
 
@@ -162,6 +163,10 @@ impl Protocol for WorkQueue {
     type Timer = Timer;
     type Record = Record;
     type Event = Event;
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(Uses::default().on(Feature::Disk, &[Role::Server]).with(Feature::Keys))
+    }
 
     fn boot(boot: Boot<'_, WorkQueue>, fx: &mut Fx<'_>) -> WorkQueue {
         if boot.role == Role::Client {

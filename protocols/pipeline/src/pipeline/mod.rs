@@ -31,6 +31,7 @@ use rehearsal_sim::protocol::{
     self, Boot, ConnectionEvent, Input, Kinds, NodeId, Protocol, RoleInfo, Standing, Survivor,
 };
 use rehearsal_sim::time::Span;
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 use rehearsal_sim::{declare, kinds};
 
@@ -167,6 +168,15 @@ impl Protocol for Pipeline {
     );
     const IS_CONNECTED: bool = true;
     const USES_CONNECTIONS: bool = true;
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(
+            Uses::default()
+                .on(Feature::Disk, &[Role::Broker, Role::Controller, Role::Coordinator])
+                .on(Feature::WallClock, &[Role::Broker, Role::Producer, Role::Consumer])
+                .leader(&["leader"]),
+        )
+    }
 
     fn boot(boot: Boot<'_, Pipeline>, fx: &mut Fx<'_>) -> Pipeline {
         if matches!(boot.role, Role::Broker | Role::Controller) {

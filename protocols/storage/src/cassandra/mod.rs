@@ -30,6 +30,7 @@ use rehearsal_sim::authoring::ClientServer as Role;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::protocol::{Boot, Input, Probe, Protocol, Reach, Standing};
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 use rehearsal_sim::{declare, kinds};
 
@@ -138,6 +139,15 @@ impl Protocol for Cassandra {
         },
         Probe { name: "node_replaced", sentence: "a server took over another server's tokens" },
     ];
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(
+            Uses::default()
+                .on(Feature::Disk, &[Role::Server])
+                .on(Feature::WallClock, &[Role::Server])
+                .with(Feature::Keys),
+        )
+    }
 
     fn boot(boot: Boot<'_, Self>, fx: &mut Fx<'_>) -> Self {
         if boot.role == Role::Client {

@@ -35,6 +35,7 @@ use rehearsal_sim::protocol::{
 use rehearsal_sim::service::{Sequential as _, Service as _};
 use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::time::Span;
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 use rehearsal_sim::{kinds, mutant};
 
@@ -195,6 +196,15 @@ impl Protocol for Counter {
     type Timer = Timer;
     type Record = Entry;
     type Event = Event;
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(
+            Uses::default()
+                .on(Feature::Disk, &[Role::Server])
+                .with(Feature::Keys)
+                .leader(&["head"]),
+        )
+    }
 
     fn boot(boot: Boot<'_, Counter>, fx: &mut Fx<'_>) -> Counter {
         if boot.role == Role::Client {

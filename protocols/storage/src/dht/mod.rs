@@ -22,6 +22,7 @@ use rehearsal_sim::effects::Effects;
 use rehearsal_sim::protocol::{Boot, Input, NodeId, Probe, Protocol, Standing};
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::Span;
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 use rehearsal_sim::{declare, kinds};
 
@@ -156,6 +157,10 @@ impl Protocol for Dht {
         Probe { name: "overlays_founded", sentence: "a node started an overlay of its own" },
         Probe { name: "keys_discarded", sentence: "a node deleted a key that had moved" },
     ];
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(Uses::default().with(Feature::Keys))
+    }
 
     fn boot(_: Boot<'_, Self>, fx: &mut Fx<'_>) -> Self {
         let nodes = u32::try_from(fx.all(Peer).count()).expect("node IDs have 32 bits");

@@ -22,6 +22,7 @@ use rehearsal_sim::effects::Effects;
 use rehearsal_sim::protocol::{
     self, Boot, Input, NodeId, Probe, Protocol, Reach, RoleInfo, Standing,
 };
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 
 use self::config::{Config, Mirror};
@@ -92,6 +93,15 @@ impl Protocol for DisasterRecovery {
         ("delete_rto_ns", "RTO, delete"),
         ("write_p50_ns", "median write latency"),
     ];
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(
+            Uses::default()
+                .on(Feature::Disk, &[Role::Site])
+                .with(Feature::Keys)
+                .leader(&["active"]),
+        )
+    }
 
     fn boot(boot: Boot<'_, Self>, fx: &mut Fx<'_>) -> Self {
         match boot.role {

@@ -17,6 +17,7 @@ use rehearsal_sim::protocol::{
     self, Boot, Input, NodeId, Probe, Protocol, Reach, RoleInfo, Standing,
 };
 use rehearsal_sim::time::Span;
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 
 use self::hdfs::Request;
@@ -132,6 +133,16 @@ impl Protocol for Hadoop {
         ("pipeline_recoveries", "pipeline recoveries"),
         ("namenode_failovers", "NameNode failovers"),
     ];
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(
+            Uses::default()
+                .on(Feature::Disk, &[Role::DataNode, Role::JournalNode, Role::Master])
+                .with(Feature::Keys)
+                .with(Feature::RequestSize)
+                .leader(&["active"]),
+        )
+    }
 
     fn boot(boot: Boot<'_, Self>, fx: &mut Fx<'_>) -> Self {
         let namenodes = Vec::from_iter(fx.all(Role::NameNode));

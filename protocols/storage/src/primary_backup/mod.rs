@@ -33,6 +33,7 @@ use rehearsal_sim::protocol::{
 use rehearsal_sim::service::Service as _;
 use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::time::{Span, SpanRange};
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 
 pub use config::Config;
@@ -201,6 +202,15 @@ impl Protocol for PrimaryBackup {
     type Timer = Timer;
     type Record = Request<KeyValue>;
     type Event = Event;
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(
+            Uses::default()
+                .on(Feature::Disk, &[Role::Server])
+                .with(Feature::Keys)
+                .leader(&["leader"]),
+        )
+    }
 
     fn boot(boot: Boot<'_, PrimaryBackup>, fx: &mut Fx<'_>) -> PrimaryBackup {
         if boot.role == Role::Client {

@@ -35,6 +35,7 @@ use rehearsal_sim::protocol::{
 };
 use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::sorted::SortedMap;
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 use rehearsal_sim::{kinds, mutant};
 
@@ -174,6 +175,10 @@ impl Protocol for SharedSet {
     type Timer = Timer;
     type Record = (u64, Cell);
     type Event = Event;
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(Uses::default().on(Feature::Disk, &[Role::Server]).with(Feature::Keys))
+    }
 
     fn boot(boot: Boot<'_, SharedSet>, fx: &mut Fx<'_>) -> SharedSet {
         if boot.role == Role::Client {

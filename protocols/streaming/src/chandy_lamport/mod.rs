@@ -46,6 +46,7 @@ use rehearsal_sim::protocol::{
     self, Boot, Input, NodeId, Probe, Protocol, Reach, RoleInfo, Standing, explorable,
 };
 use rehearsal_sim::simulation::Digest;
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 
 pub use bugs::Bug;
@@ -192,6 +193,10 @@ impl Protocol for ChandyLamport {
     type Timer = Timer;
     type Record = Process;
     type Event = Event;
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(Uses::default().with(Feature::Disk))
+    }
 
     fn boot(boot: Boot<'_, ChandyLamport>, fx: &mut Fx<'_>) -> ChandyLamport {
         match disk::restore(boot.disk, fx) {

@@ -74,6 +74,7 @@ use rehearsal_sim::protocol::{
     self, Boot, Input, NodeId, Probe, Protocol, RoleInfo, Standing, explorable,
 };
 use rehearsal_sim::time::Span;
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 
 pub use bugs::Bug;
@@ -378,6 +379,22 @@ impl Protocol for Dataflow {
     type Timer = Timer;
     type Record = Kept;
     type Event = Event;
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(
+            Uses::default()
+                .on(Feature::Disk, &[Role::Coordinator, Role::Store, Role::Outlet])
+                .with(Feature::Keys)
+                .leader(&[
+                    "gathering",
+                    "deploying",
+                    "running",
+                    "backing-off",
+                    "finished",
+                    "failed",
+                ]),
+        )
+    }
 
     fn boot(boot: Boot<'_, Dataflow>, fx: &mut Fx<'_>) -> Dataflow {
         let Some(records) = disk::restore(boot.disk, fx) else { return Dataflow::Damaged };

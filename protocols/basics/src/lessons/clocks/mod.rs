@@ -33,6 +33,7 @@ use rehearsal_sim::protocol::{
 };
 use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::time::LocalTime;
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 use rehearsal_sim::{kinds, mutant};
 
@@ -241,6 +242,14 @@ impl Protocol for Clocks {
     type Timer = Timer;
     type Record = Process;
     type Event = Event;
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(
+            Uses::default()
+                .on(Feature::Disk, &[Role::Process])
+                .on(Feature::WallClock, &[Role::Process]),
+        )
+    }
 
     fn boot(boot: Boot<'_, Clocks>, fx: &mut Fx<'_>) -> Clocks {
         if boot.role == Role::Historian {

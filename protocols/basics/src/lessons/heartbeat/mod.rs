@@ -30,6 +30,7 @@ use rehearsal_sim::protocol::{self, Boot, Input, NodeId, Protocol, Remark, RoleI
 use rehearsal_sim::service::Outcome;
 use rehearsal_sim::sorted::{SortedMap, SortedSet};
 use rehearsal_sim::time::{LocalTime, Span};
+use rehearsal_sim::uses::Uses;
 use rehearsal_sim::view::View;
 use rehearsal_sim::{kinds, mutant};
 use schemars::JsonSchema;
@@ -204,6 +205,10 @@ impl Protocol for Heartbeat {
     type Timer = Timer;
     type Record = (); // nothing is written to disk
     type Event = Event;
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(Uses::default())
+    }
 
     fn boot(boot: Boot<'_, Heartbeat>, fx: &mut Fx<'_>) -> Heartbeat {
         if boot.role == Role::Server {

@@ -36,6 +36,7 @@ use rehearsal_sim::service::{Outcome, Sequential as _, Service as _};
 use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::Span;
+use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 use rehearsal_sim::{kinds, mutant};
 use schemars::JsonSchema;
@@ -206,6 +207,7 @@ impl Server {
                 ()
             );
         }
+        fx.gauge("counted", server.counters.values().sum());
         server
     }
 }
@@ -266,6 +268,10 @@ impl Protocol for Rpc {
     type Timer = Timer;
     type Record = Request;
     type Event = Event;
+
+    fn uses(_: &Self::Config) -> Option<Uses> {
+        Some(Uses::default().on(Feature::Disk, &[Role::Server]).with(Feature::Keys))
+    }
 
     fn boot(boot: Boot<'_, Rpc>, fx: &mut Fx<'_>) -> Rpc {
         if boot.role == Role::Client {
