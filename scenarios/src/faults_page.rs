@@ -102,7 +102,17 @@ pub fn faults(catalog: &[Entry]) -> String {
     page.push_str("\n## Timing and targets\n\n");
     page.push_str(&text(&fault["description"]));
     page.push_str("\n\n");
-    let when = is_about(&["at", "every", "on", "after", "times", "until", "for", "restart_after"]);
+    let when = is_about(&[
+        "at",
+        "every",
+        "on",
+        "after",
+        "times",
+        "until",
+        "for",
+        "restart_after",
+        "optional",
+    ]);
     table(&mut page, &root, rows(&root, fault, &Value::Null, "", &when));
     page.push_str("\nThese keys restrict a network condition fault to some messages:\n\n");
     let whose = is_about(&["from", "to", "between", "messages"]);

@@ -1,6 +1,7 @@
 //! A scenario to start from: everything that can be said about a protocol, with its defaults.
 
 use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::uses::Feature;
 use serde_json::Value;
 
 use crate::schema::{follow, keys, schema};
@@ -48,14 +49,20 @@ pub fn starter(entry: &Entry) -> String {
     if is_called {
         workload(&mut text, entry);
     }
-    text.push_str(
+    let dynamic = if uses(entry, Feature::Leader) { "leader" } else { "minority" };
+    text.push_str(&format!(
         "\n[[fault]]                 # one table per fault\n\
          at = \"5s\"\n\
-         crash = \"n1\"              # or a list, a role, \"leader\", \"followers\"\n\
+         crash = \"n1\"              # or a list, a role, \"any\", \"{dynamic}\"\n\
          restart_after = \"3s\"\n",
-    );
+    ));
     expectations(&mut text, entry, is_called);
     text
+}
+
+/// A protocol that declares nothing may use anything.
+fn uses(entry: &Entry, feature: Feature) -> bool {
+    entry.default_uses().is_none_or(|uses| uses.has(feature))
 }
 
 fn cluster(text: &mut String, entry: &Entry) {
@@ -122,10 +129,10 @@ fn workload(text: &mut String, entry: &Entry) {
     } else {
         "rate = \"200/s\"            # open loop; for a closed loop, use think = \"10ms\" instead\n"
     };
+    let keys = if uses(entry, Feature::Keys) { "keys = 100\n" } else { "" };
     text.push_str(&format!(
         "\n[workload]\n\
-         {load}\
-         keys = 100\n\
+         {load}{keys}\
          mix = {{ {} }}    # relative weights\n",
         mix.join(", ")
     ));

@@ -34,6 +34,10 @@ use crate::tree::{Data, Path, Tree};
 
 // The top level.
 
+pub(crate) fn without_effect(site: Site, key: &Path, reason: &str, help: &str) -> Finding {
+    Finding::warning(site, format!("`{key}` has no effect: {reason}")).help(help)
+}
+
 pub(crate) fn table_expected(tree: &Tree, path: &Path) -> Finding {
     let place = misread::place(path);
     let finding = Finding::error(

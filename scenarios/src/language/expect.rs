@@ -28,13 +28,14 @@ pub(crate) struct ExpectTable {
     /// A property that must be violated: a protocol invariant, `linearizable`, `progress` or
     /// `panicked`.
     pub(crate) violates: Option<String>,
-    /// Upper bound on the median latency of successful operations.
+    /// Upper bound on the median latency. In all upper bounds on latency, an operation that is
+    /// pending, failed or timed out counts once it has waited longer than the bound.
     pub(crate) p50_at_most: Option<Span>,
-    /// Upper bound on the 90th percentile latency of successful operations.
+    /// Upper bound on the 90th percentile latency.
     pub(crate) p90_at_most: Option<Span>,
-    /// Upper bound on the 99th percentile latency of successful operations.
+    /// Upper bound on the 99th percentile latency.
     pub(crate) p99_at_most: Option<Span>,
-    /// Upper bound on the 99.9th percentile latency of successful operations.
+    /// Upper bound on the 99.9th percentile latency.
     pub(crate) p999_at_most: Option<Span>,
     /// Lower bound on the median latency of successful operations, for demonstrating the cost of a
     /// poor configuration.
@@ -48,8 +49,9 @@ pub(crate) struct ExpectTable {
     pub(crate) error_rate_at_most: Option<Chance>,
     /// Maximum length of a period in which operations are pending or failing and none succeeds.
     pub(crate) unavailable_at_most: Option<Span>,
-    /// Maximum time from the end of the last fault to the next successful operation. If that fault
-    /// lasts until the run ends, the time is measured from its start.
+    /// Maximum time from the end of the last fault until operations succeed again and no longer fail
+    /// much more often than before the first fault. If the last fault lasts until the run ends, the
+    /// time is measured from its start.
     pub(crate) recovered_within: Option<Span>,
     /// Maximum number of simultaneous live leaders in the same epoch (term or ballot).
     pub(crate) leaders_at_most: Option<u32>,

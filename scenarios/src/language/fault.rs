@@ -66,7 +66,8 @@ pub(crate) const INSTANT_KINDS: [&str; 8] =
 /// node (`"n3"`), a list of nodes, a cluster role (`"servers"`) or a dynamic target, which is
 /// resolved at injection time.
 ///
-/// The dynamic targets are `"leader"` (the live leader with the highest epoch, term or ballot),
+/// The dynamic targets are `"leader"` (the live leader with the highest epoch, term or ballot, or
+/// the protocol's equivalent, such as the active NameNode),
 /// `"followers"` (the other live nodes that report a current role), any other current role that the
 /// protocol defines (`"candidate"`), `"minority"`, `"majority"` and `"any"` (chosen at random from
 /// the servers, the nodes of the first cluster role), `"it"` (the node that triggered `on`) and
@@ -75,7 +76,8 @@ pub(crate) const INSTANT_KINDS: [&str; 8] =
 /// In a network fault, `"any"` is chosen from the running servers that the fault does not otherwise
 /// name, and it may be repeated: `partition = [["any", "any"], ["others"]]`. In a partition,
 /// `"others"` means the servers in no other group. A fault whose target matches no node has no
-/// effect and is counted in `metric.faults_missed`.
+/// effect and is counted in `metric.faults_missed`. A fault that never has an effect makes a run
+/// with expectations inconclusive.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct FaultTable {
@@ -97,6 +99,10 @@ pub(crate) struct FaultTable {
     pub(crate) times: Option<u32>,
     /// With `every` or `on`, the time at which injections stop (exclusive).
     pub(crate) until: Option<Span>,
+    /// Whether the fault may happen to have no effect, as when its trigger does not occur with every
+    /// seed. By default, that makes a run with expectations inconclusive.
+    #[schemars(extend("default" = false))]
+    pub(crate) optional: Option<bool>,
     /// Duration of the fault. By default, it lasts until `heal` or the end of the run. Not allowed
     /// with the instantaneous faults `crash`, `power_off`, `restart`, `clock_jump`, `fire`,
     /// `bit_rot`, `misdirected_write` and `wipe`.

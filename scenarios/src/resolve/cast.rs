@@ -22,6 +22,8 @@ pub(crate) struct Cast {
     pub(super) groups: Vec<(String, Vec<NodeId>)>,
     /// The ranks that nodes can have.
     ranks: &'static [&'static str],
+    /// Whether the leader's peers are the nodes with a rank, as in a consensus group.
+    pub(super) has_followers: bool,
 }
 
 /// Names of those who are looked up when a fault strikes, beside the ranks of the protocol.
@@ -73,7 +75,8 @@ impl Cast {
             return None;
         }
         let nodes = named(&roles, &counts);
-        let mut cast = Cast { roles, nodes, groups: Vec::new(), ranks: entry.ranks };
+        let has_followers = entry.ranks.contains(&"leader") || entry.default_uses().is_none();
+        let mut cast = Cast { roles, nodes, groups: Vec::new(), ranks: entry.ranks, has_followers };
         if entry.has_node_groups() {
             groups::declare(desk, entry, &mut cast)?;
         }

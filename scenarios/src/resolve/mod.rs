@@ -11,6 +11,7 @@ mod pattern;
 mod timeline;
 mod topology;
 mod totals;
+mod unused;
 mod versions;
 mod workload;
 mod world;
@@ -19,7 +20,7 @@ use std::collections::BTreeSet;
 
 use rehearsal_sim::bug::BugInfo;
 use rehearsal_sim::catalog::Entry;
-use rehearsal_sim::plan::{ErasedConfig, Plan, Settings};
+use rehearsal_sim::plan::{ErasedConfig, FaultCheck, Plan, Settings};
 use rehearsal_sim::simulation::Laws;
 use rehearsal_sim::time::{SimTime, Span};
 
@@ -65,7 +66,7 @@ pub(crate) fn plan<'c>(
     });
     let ends_on = top.as_ref().and_then(|top| top.ends_on.as_ref());
     let ends_on = ends_on.map(|on| setting.and_then(|setting| faults::ending(desk, setting, on)));
-    let faults = faults::faults(desk, setting);
+    let faults = faults::faults(desk, setting, &mut settings.optional_faults);
     let nodes = cast.as_ref().map_or(&[][..], |cast| &cast.nodes);
     let expectations =
         expectations::expectations(desk, expectations::Setting { entry, nodes }, duration);
@@ -105,6 +106,10 @@ pub(crate) fn plan<'c>(
         laws: Laws::default(),
     };
     *plan.settings_mut() = settings;
+    if !is_generated {
+        plan.settings_mut().fault_check = FaultCheck::Observed;
+        unused::warn(desk, entry, &plan);
+    }
     Some((plan, entry))
 }
 

@@ -19,7 +19,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use rehearsal_sim::catalog::{Entry, WORLD_METRICS};
-use rehearsal_sim::plan::{ErasedConfig, Plan, PlannedNode};
+use rehearsal_sim::plan::{ErasedConfig, FaultCheck, Plan, PlannedNode};
 use rehearsal_sim::time::Span;
 use serde_json::Value;
 
@@ -57,6 +57,8 @@ pub struct Swarm {
     limits: bool,
     reaches: Vec<String>,
     heal: Span,
+    /// The number of the scenario's own faults, which precede the generated ones.
+    scripted_faults: usize,
     config: ErasedConfig,
     /// The parameters of nodes that have their own, by the nodes' names.
     own_configs: Vec<(String, ErasedConfig)>,
@@ -183,6 +185,7 @@ impl Swarm {
             limits: table.limits.unwrap_or(true),
             reaches,
             heal,
+            scripted_faults: plan.faults.len(),
             config: plan.config.clone(),
             own_configs: own_configs(plan),
         }))
@@ -197,8 +200,9 @@ impl Swarm {
         let profile = self.profile(seed);
         let (text, families) = day::write(self, seed, profile);
         let request = Request::of(&self.scenario);
-        let loaded = load_text(text.as_bytes(), &request, &self.catalog)?;
-        Ok(Drawn { plan: loaded.plan, text, profile, families })
+        let mut plan = load_text(text.as_bytes(), &request, &self.catalog)?.plan;
+        plan.settings_mut().fault_check = FaultCheck::Possible(self.scripted_faults);
+        Ok(Drawn { plan, text, profile, families })
     }
 
     /// The value of a setting that the command line or the matrix set.

@@ -125,6 +125,7 @@ const KEYS: &[&str] = &[
     "offset",
     "on",
     "one_way",
+    "optional",
     "order",
     "p50",
     "p50_at_least",

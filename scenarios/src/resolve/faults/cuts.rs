@@ -23,7 +23,7 @@ pub(super) fn isolate(
     target: Target,
 ) -> Option<Fault> {
     let others = match &target {
-        Target::Leader => Target::Followers,
+        Target::Leader if cast.has_followers => Target::Followers,
         Target::Followers => Target::Leader,
         Target::Nodes(nodes) => {
             let others: Vec<NodeId> =

@@ -43,11 +43,15 @@ pub(super) struct Setting<'a> {
 pub(super) fn faults(
     desk: &mut Desk<'_>,
     setting: Option<Setting<'_>>,
+    optional: &mut Vec<usize>,
 ) -> Option<Vec<PlannedFault>> {
     let mut written = Vec::new();
     let mut complete = true;
     for at in super::items(desk, &Path::of("fault"))? {
         let table = desk.read::<FaultTable>(&at);
+        if table.as_ref().is_some_and(|table| table.optional == Some(true)) {
+            optional.push(written.len());
+        }
         match table.and_then(|table| one(desk, setting, &at, &table)) {
             Some(fault) => written.push(fault),
             None => complete = false,

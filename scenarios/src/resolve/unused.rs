@@ -1,0 +1,110 @@
+//! Warns of generic keys and faults that cannot matter to the protocol.
+
+use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::plan::{DiskFault, Fault, Plan};
+use rehearsal_sim::uses::{Feature, Uses};
+
+use crate::diagnose;
+use crate::language::FAULT_KINDS;
+use crate::read::Desk;
+use crate::tree::{Path, Tree};
+
+/// The keys that need a feature. Those of disks, clocks and processors can also be set for one node.
+const KEYS: [(&str, Feature); 12] = [
+    ("disk.sync_latency", Feature::Disk),
+    ("disk.survives", Feature::Disk),
+    ("disk.torn", Feature::Disk),
+    ("disk.capacity", Feature::Disk),
+    ("disk.damage", Feature::Disk),
+    ("clock.offset", Feature::WallClock),
+    ("processor.cores", Feature::Work),
+    ("processor.queue", Feature::Work),
+    ("supervisor.restart_after", Feature::Exit),
+    ("workload.keys", Feature::Keys),
+    ("workload.hot", Feature::Keys),
+    ("workload.size", Feature::RequestSize),
+];
+
+/// The keys of `[network]` that only connections use.
+const OF_CONNECTIONS: [&str; 6] = [
+    "connect_timeout",
+    "idle_timeout",
+    "keepalive",
+    "user_timeout",
+    "retransmit_timeout",
+    "max_retransmit_timeout",
+];
+
+pub(super) fn warn(desk: &mut Desk<'_>, entry: &Entry, plan: &Plan) {
+    if plan.settings().connections.enabled == Some(false) {
+        for path in OF_CONNECTIONS.map(|key| Path::of("network").key(key)) {
+            if desk.tree.at(&path).is_some() {
+                let (reason, help) = ("connections are off", "set `network.connections = true`");
+                desk.say(diagnose::without_effect(desk.key_site(&path), &path, reason, help));
+            }
+        }
+    }
+    let Some(mut uses) = entry.uses(plan) else { return };
+    if has_processing_time(desk, plan) {
+        uses = uses.with(Feature::Work);
+    }
+    let tree = desk.tree;
+    let nodes = tree.get("node").and_then(Tree::table).into_iter().flatten();
+    let nodes = nodes.filter_map(|(name, _)| plan.nodes.iter().find(|node| node.name == *name));
+    for node in nodes.map(Some).chain([None]) {
+        let table = node.map_or_else(Path::default, |node| Path::of("node").key(&node.name));
+        for (key, feature) in KEYS {
+            let path = table.join(&Path::parse(key).expect("a valid path"));
+            let subject = match node {
+                _ if tree.at(&path).is_none() || matters_to_a_fault(key, plan) => continue,
+                _ if !uses.has(feature) => entry.name,
+                Some(node) if !uses.has_on(feature, node.role) => &node.name,
+                _ => continue,
+            };
+            let reason = format!("`{subject}` {}", Uses::problem(feature));
+            let help = help(entry, &uses, feature);
+            desk.say(diagnose::without_effect(desk.key_site(&path), &path, &reason, &help));
+        }
+    }
+    for (index, planned) in plan.faults.iter().enumerate() {
+        let Some(feature) = uses.missing_for(&planned.fault, plan) else { continue };
+        let at = Path::of("fault").item(index);
+        let kind = FAULT_KINDS.into_iter().find(|kind| tree.at(&at.key(kind)).is_some());
+        let kind = kind.expect("a planned fault has a kind");
+        let subject = if uses.has(feature) { "its target" } else { &format!("`{}`", entry.name) };
+        let reason = format!("{subject} {}", Uses::problem(feature));
+        let (site, help) = (desk.site(&at.key(kind)), help(entry, &uses, feature));
+        let key = Path::of(if feature == Feature::Leader { "leader" } else { kind });
+        desk.say(diagnose::without_effect(site, &key, &reason, &help));
+    }
+}
+
+/// Names the roles that use a feature, or else a setting that would matter.
+fn help(entry: &Entry, uses: &Uses, feature: Feature) -> String {
+    let roles = (entry.roles)().into_iter().enumerate();
+    let roles = roles.filter(|(index, _)| uses.has_on(feature, *index));
+    let names: Vec<String> = roles.map(|(_, role)| format!("`{}`", role.plural)).collect();
+    match names.as_slice() {
+        [] => uses.help(feature).to_owned(),
+        names => format!("it would matter on {}", names.join(" or ")),
+    }
+}
+
+/// A wipe also crashes a node without a disk, and inputs queue at a paused node.
+fn matters_to_a_fault(key: &str, plan: &Plan) -> bool {
+    plan.faults.iter().any(|planned| match planned.fault {
+        Fault::Disk { fault: DiskFault::Wipe, .. } => key == "disk.damage",
+        Fault::Pause(_) => key == "processor.queue",
+        _ => false,
+    })
+}
+
+fn has_processing_time(desk: &Desk<'_>, plan: &Plan) -> bool {
+    let settings = plan.settings();
+    let processors = plan.nodes.iter().filter_map(|node| node.processor.as_ref());
+    processors.chain([&plan.processor]).any(|processor| processor.step.is_some())
+        || settings.node_cpus.values().chain([&settings.cpu]).any(|cpu| !cpu.costs.is_empty())
+        || plan.faults.iter().any(|planned| matches!(planned.fault, Fault::Slow { .. }))
+        // A swarm generates `slow` faults.
+        || desk.tree.get("swarm").is_some()
+}
