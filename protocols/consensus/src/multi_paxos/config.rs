@@ -87,14 +87,18 @@ impl protocol::Config for Config {
             remark(true, "heartbeat", message, help);
         }
         if lo < round_trip {
-            let message = format!("{lo} is below the round-trip time of {round_trip}");
+            let message = format!(
+                "the minimum `election_timeout` ({lo}) is below the round-trip time of {round_trip}"
+            );
             let help =
                 "use several round trips, or candidates will time out before promises arrive";
             remark(false, "election_timeout", message, help);
         }
         if self.request_timeout > Span::ZERO && self.request_timeout < round_trip {
-            let message =
-                format!("{} is below the round-trip time of {round_trip}", self.request_timeout);
+            let message = format!(
+                "`request_timeout` ({}) is below the round-trip time of {round_trip}",
+                self.request_timeout
+            );
             let help = "use several round trips, or clients will retry before a response arrives";
             remark(false, "request_timeout", message, help);
         }

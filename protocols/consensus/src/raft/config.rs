@@ -200,20 +200,19 @@ impl protocol::Config for Config {
             );
         }
         if lo < round_trip {
-            remark(
-                false,
-                "election_timeout",
-                format!("{lo} is below the round-trip time of {round_trip}"),
-                "use several round trips, or candidates will time out before votes arrive",
+            let message = format!(
+                "the minimum `election_timeout` ({lo}) is below the round-trip time of {round_trip}"
             );
+            let help = "use several round trips, or candidates will time out before votes arrive";
+            remark(false, "election_timeout", message, help);
         }
         if self.request_timeout > Span::ZERO && self.request_timeout < round_trip {
-            remark(
-                false,
-                "request_timeout",
-                format!("{} is below the round-trip time of {round_trip}", self.request_timeout),
-                "use several round trips, or clients will retry before a response arrives",
+            let message = format!(
+                "`request_timeout` ({}) is below the round-trip time of {round_trip}",
+                self.request_timeout
             );
+            let help = "use several round trips, or clients will retry before a response arrives";
+            remark(false, "request_timeout", message, help);
         }
         for (number, pair) in self.plan.windows(2).enumerate() {
             if pair[0].at >= pair[1].at {
