@@ -4,23 +4,16 @@ use std::ops::Range;
 
 use rehearsal_scenarios::Loaded;
 use rehearsal_scenarios::exercise::{Kind, Task, is_duration, quantity};
-use rehearsal_scenarios::shrink::Budget;
 use rehearsal_scenarios::validation::measure;
-use rehearsal_sim::catalog::Entry;
-use rehearsal_sim::plan::Watch;
-use rehearsal_sim::record::{Head, Health, Judgement, Record};
+use rehearsal_sim::plan::{Expect, Watch};
+use rehearsal_sim::record::{CheckStatus, Head, Health, Judgement, Record};
 use rehearsal_sim::time::Span;
 use serde_json::{Value, json};
 
 use crate::determinism::is_repeatable;
 use crate::error::Failure;
-use crate::evidence::is_unexercised;
-use crate::runner::Options;
-use crate::shrinker::Shrinker;
+use crate::evidence::{Totals, is_unexercised};
 use crate::{exec, text, violations};
-
-/// The cost of shrinking one failure.
-const SHRINK: Budget = Budget { runs: 100, events: 200_000 };
 
 /// The metric that counts the histories on which a protocol's own checker gave up.
 const UNDECIDED: &str = "undecided_histories";
@@ -28,7 +21,7 @@ const UNDECIDED: &str = "undecided_histories";
 pub struct Grade {
     pub verdict: Judgement,
     pub feedback: String,
-    /// A scenario file that shows why the answer is wrong.
+    /// The run that failed, as a scenario file with the answer and all of the task's conditions.
     pub counterexample: Option<String>,
 }
 
@@ -39,52 +32,28 @@ impl Grade {
 }
 
 /// Grades an answer. A program has no `answer`: the caller binds it to the current thread.
-pub fn grade(
-    task: &Task,
-    answer: &Value,
-    seeds: Range<u64>,
-    catalog: &[Entry],
-) -> Result<Grade, Failure> {
+pub fn grade(task: &Task, answer: &Value, seeds: Range<u64>) -> Result<Grade, Failure> {
     let loaded = match task.apply(answer) {
         Ok(loaded) => loaded,
         Err(why) => return Ok(Grade::new(Judgement::Fail, why)),
     };
-    let seed = seeds.start;
-    let mut grade = match &task.kind {
+    match &task.kind {
         Kind::Predict(name, tolerance) => {
-            prediction(&run(&loaded, seed)?, name, *tolerance, answer)
+            every_seed(&loaded, seeds, |record| Ok(prediction(&record, name, *tolerance, answer)))
         }
-        Kind::Break { property, .. } => {
-            let violation =
-                |head: Head| head.violations.into_iter().find(|one| one.property == *property);
-            let head = run(&loaded, seed)?.head;
-            let others: String = violations::reasons(&head).map(|why| format!("\n{why}")).collect();
-            match (violation(run(&task.scenario, seed)?.head), violation(head)) {
-                (Some(_), _) => Grade::new(
-                    Judgement::Inconclusive,
-                    format!("the task's own scenario already violates {property} with seed {seed}"),
-                ),
-                (None, Some(found)) => Grade::new(Judgement::Pass, found.message),
-                (None, None) => Grade::new(
-                    Judgement::Fail,
-                    format!("these faults do not violate {property}{others}"),
-                ),
-            }
-        }
+        Kind::Break { property, .. } => every_seed(&loaded, seeds.clone(), |record| {
+            violation(task, property, &record.head, &seeds)
+        }),
         Kind::Tune(_) => {
-            let grade = all_seeds(&loaded, seeds, false, catalog)?;
+            let grade = expectations(&loaded, seeds, false)?;
             if grade.verdict == Judgement::Pass && sets_nothing(answer) {
                 let why = "the task's own scenario already passes, without an answer";
                 return Ok(Grade::new(Judgement::Inconclusive, why));
             }
-            return Ok(grade);
+            Ok(grade)
         }
-        Kind::Program => return all_seeds(&loaded, seeds, true, catalog),
-    };
-    if grade.verdict == Judgement::Fail {
-        grade.counterexample = Some(graded_run(&loaded, seed)?);
+        Kind::Program => expectations(&loaded, seeds, true),
     }
-    Ok(grade)
 }
 
 fn sets_nothing(answer: &Value) -> bool {
@@ -99,43 +68,101 @@ fn graded_run(loaded: &Loaded, seed: u64) -> Result<String, Failure> {
     Ok(format!("# The graded run, with seed {seed}.\n{}", loaded.spelled_out(seed)?))
 }
 
-fn all_seeds(
+/// Returns the first failure, or else an inconclusive grade, or else the first pass.
+fn every_seed(
     loaded: &Loaded,
     seeds: Range<u64>,
-    is_program: bool,
-    catalog: &[Entry],
+    mut check: impl FnMut(Record) -> Result<Grade, Failure>,
 ) -> Result<Grade, Failure> {
-    let passed = format!("passed with {}", text::counted(seeds.end - seeds.start, "seed"));
-    let mut grade = Grade::new(Judgement::Pass, passed);
-    for seed in seeds.clone() {
-        let head = run(loaded, seed)?.head;
-        if is_program
-            && seed == seeds.start
-            && is_repeatable(&head)
-            && run(loaded, seed)?.head.digest != head.digest
-        {
-            let why = format!("the program is not deterministic: two runs with seed {seed} differ");
-            return Ok(Grade {
-                counterexample: Some(graded_run(loaded, seed)?),
-                ..Grade::new(Judgement::Fail, why)
-            });
-        }
-        match head.verdict {
-            Judgement::Pass => {}
-            Judgement::Fail => return failure(loaded, &head, catalog),
-            // The answer left nothing to check. Generated faults can do that by chance.
-            Judgement::Inconclusive
-                if is_unexercised(&head)
-                    && loaded.swarm.is_none()
-                    && head.metrics.get(UNDECIDED).is_none_or(|count| *count == 0) =>
-            {
-                let counterexample = Some(graded_run(loaded, seed)?);
-                return Ok(Grade { counterexample, ..Grade::new(Judgement::Fail, reasons(&head)) });
+    let mut worst = None;
+    for seed in seeds {
+        let grade = check(run(loaded, seed)?)?;
+        match grade.verdict {
+            Judgement::Fail => {
+                return Ok(Grade { counterexample: Some(graded_run(loaded, seed)?), ..grade });
             }
-            Judgement::Inconclusive => grade = Grade::new(head.verdict, reasons(&head)),
+            Judgement::Inconclusive => worst = Some(grade),
+            Judgement::Pass => worst = worst.or(Some(grade)),
         }
     }
-    Ok(grade)
+    Ok(worst.expect("a task has at least one seed"))
+}
+
+/// Checks that the student's faults caused a violation of `property` in one run.
+fn violation(
+    task: &Task,
+    property: &str,
+    head: &Head,
+    seeds: &Range<u64>,
+) -> Result<Grade, Failure> {
+    let find = |head: &Head| head.violations.iter().find(|one| one.property == property).cloned();
+    let seed = head.seed;
+    let Some(found) = find(head) else {
+        let mut why = format!("these faults do not violate {property} with seed {seed}");
+        if seed > seeds.start {
+            why += "; they do with another seed, but must work with all";
+        }
+        why.extend(violations::reasons(head).map(|reason| format!("\n{reason}")));
+        return Ok(Grade::new(Judgement::Fail, why));
+    };
+    if find(&run(&task.scenario, seed)?.head).is_some() {
+        let why = format!("the task's own scenario already violates {property} with seed {seed}");
+        return Ok(Grade::new(Judgement::Inconclusive, why));
+    }
+    Ok(Grade::new(Judgement::Pass, found.message))
+}
+
+/// Checks that the scenario passes with every seed. An answer that leaves a check undecided fails,
+/// unless the checker ran out of budget.
+fn expectations(loaded: &Loaded, seeds: Range<u64>, is_program: bool) -> Result<Grade, Failure> {
+    let passed = format!("passed with {}", text::counted(seeds.end - seeds.start, "seed"));
+    let (first, mut totals) = (seeds.start, Totals::default());
+    let grade = every_seed(loaded, seeds, |Record { head, .. }| {
+        if is_program
+            && head.seed == first
+            && is_repeatable(&head)
+            && run(loaded, first)?.head.digest != head.digest
+        {
+            let why =
+                format!("the program is not deterministic: two runs with seed {first} differ");
+            return Ok(Grade::new(Judgement::Fail, why));
+        }
+        totals.add(&Totals::of(&head));
+        Ok(match head.verdict {
+            Judgement::Pass => Grade::new(Judgement::Pass, &passed),
+            Judgement::Inconclusive if checker_gave_up(loaded, &head, is_program) => {
+                Grade::new(Judgement::Inconclusive, reasons(&head))
+            }
+            // Generated faults can leave nothing to check in some runs.
+            Judgement::Inconclusive if loaded.swarm.is_some() && is_unexercised(&head) => {
+                Grade::new(Judgement::Pass, &passed)
+            }
+            Judgement::Inconclusive | Judgement::Fail => {
+                Grade::new(Judgement::Fail, reasons(&head))
+            }
+        })
+    })?;
+    match totals.unexercised() {
+        Some(name) if grade.verdict == Judgement::Pass && loaded.swarm.is_some() => Ok(Grade {
+            counterexample: Some(graded_run(loaded, first)?),
+            ..Grade::new(Judgement::Fail, format!("{name}: no run had anything to check"))
+        }),
+        _ => Ok(grade),
+    }
+}
+
+/// Whether a history was too hard to check. If a program's replies leave one of the protocol's own
+/// invariants without evidence, they are the cause instead.
+fn checker_gave_up(loaded: &Loaded, head: &Head, is_program: bool) -> bool {
+    let mut checks = loaded.plan.expectations.iter().zip(head.expectation_checks());
+    let is_undecided = checks.any(|(expectation, check)| {
+        expectation.expect == Expect::Linearizable
+            && check.status == CheckStatus::Inconclusive
+            && check.evidence.is_some_and(|evidence| evidence.count > 0)
+    });
+    let lacks_evidence = is_program
+        && head.property_checks().iter().any(|check| check.status == CheckStatus::NotExercised);
+    head.metrics.get(UNDECIDED).is_some_and(|count| *count > 0) || (is_undecided && !lacks_evidence)
 }
 
 fn reasons(head: &Head) -> String {
@@ -143,23 +170,6 @@ fn reasons(head: &Head) -> String {
     let details = explanations.flat_map(|one| one.details.iter().take(25).cloned());
     let lines: Vec<String> = violations::reasons(head).chain(details).collect();
     format!("seed {}: {}", head.seed, lines.join("\n"))
-}
-
-fn failure(loaded: &Loaded, head: &Head, catalog: &[Entry]) -> Result<Grade, Failure> {
-    let mut counterexample = graded_run(loaded, head.seed)?;
-    if is_repeatable(head) {
-        let options = Options {
-            jobs: None,
-            check_budget: Watch::QUIET.check_budget,
-            progress: |_| Box::new(()),
-        };
-        if let Ok(shrunk) =
-            Shrinker::new(loaded, options, SHRINK, None).shrink(head.seed, catalog)?
-        {
-            counterexample = shrunk.text;
-        }
-    }
-    Ok(Grade { counterexample: Some(counterexample), ..Grade::new(Judgement::Fail, reasons(head)) })
 }
 
 fn prediction(record: &Record, name: &str, tolerance: f64, answer: &Value) -> Grade {
@@ -173,8 +183,10 @@ fn prediction(record: &Record, name: &str, tolerance: f64, answer: &Value) -> Gr
             )
         }
         (_, Some(value)) => {
-            let guess =
-                answer.as_str().and_then(|text| text.parse().ok()).or_else(|| quantity(answer));
+            let guess = answer
+                .as_str()
+                .and_then(|text| text.trim().parse().ok())
+                .or_else(|| quantity(answer));
             #[allow(clippy::cast_possible_truncation, reason = "whole nanoseconds")]
             let outcome =
                 if is_duration(name) { Span(value as u64).to_string() } else { value.to_string() };
@@ -185,9 +197,8 @@ fn prediction(record: &Record, name: &str, tolerance: f64, answer: &Value) -> Gr
         }
     };
     let verdict = if is_correct { Judgement::Pass } else { Judgement::Fail };
-    let unit = if is_duration(name) && answer.is_number() { "ns" } else { "" };
     let guess = text::shorten(&answer.to_string(), 80);
-    Grade::new(verdict, format!("predicted {guess}{unit}; the run gives {outcome}"))
+    Grade::new(verdict, format!("predicted {guess}; the run gives {outcome}"))
 }
 
 /// The running leader with the highest term at the end of the run.

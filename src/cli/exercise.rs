@@ -16,7 +16,7 @@ pub(crate) struct Args {
     /// A bundled exercise or an exercise file [default: list the bundled exercises]
     #[arg(value_hint = clap::ValueHint::FilePath)]
     exercise: Option<String>,
-    /// The student's id, which selects the seeds [default: the name of the output folder]
+    /// The student's id, which selects the runs of individual tasks [default: the name of the output folder]
     #[arg(long, value_name = "ID", requires = "exercise")]
     student: Option<String>,
     /// Output folder; never overwrites a file [default: the student's id, or the exercise's name]
@@ -37,6 +37,10 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
         args.out.clone().unwrap_or_else(|| args.student.as_ref().unwrap_or(&exercise.name).into());
     let student = args.student.clone().unwrap_or_else(|| student_of(&folder));
     let mut sheet = comment(&format!("{}\nStudent: {student}", exercise.title));
+    if exercise.tasks.iter().any(|task| !matches!(task.kind, Kind::Program)) {
+        sheet +=
+            &comment("Write each answer on a line without `#`. Text and durations need quotes.");
+    }
     let mut files = Vec::from_iter(exercise.starter.clone());
     for task in &exercise.tasks {
         sheet += &format!("\n{}", question(task));
@@ -87,7 +91,8 @@ fn question(task: &Task) -> String {
             format!("Before you run the scenario, answer with {what}{within}:\n{id} = {blank}")
         }
         Kind::Break { property, faults, max_faults } => format!(
-            "Violate `{property}` with at most {} ({}):\n{id} = [{{ at = \"...ms\", {} = ... }}]",
+            "Violate `{property}`{} with at most {} ({}):\n{id} = [{{ at = \"...ms\", {} = ... }}]",
+            if task.is_individual() { "" } else { " on every seed" },
             text::counted(*max_faults as u64, "fault"),
             faults.join(", "),
             faults[0]

@@ -5,16 +5,18 @@ use std::fmt;
 use rehearsal_sim::time::Span;
 use serde_json::{Map, Value};
 
-use super::{Kind, Task};
+use super::{Kind, Task, is_duration};
 use crate::load::{Loaded, Request, load_text};
-use crate::report::Report;
+use crate::report::{Report, Severity};
 use crate::source::Sources;
 use crate::toml_text;
 use crate::tree::Tree;
 
 /// The keys that any submitted fault may have. A recurring fault would evade `max_faults`.
-const FAULT_KEYS: [&str; 8] =
+pub(super) const FAULT_KEYS: [&str; 8] =
     ["at", "on", "after", "for", "restart_after", "from", "to", "messages"];
+
+const NEEDS_UNIT: &str = "a duration needs a unit: write it in quotes, ending in s, ms or us";
 
 /// The values that a student may give to a setting.
 pub enum Allowed {
@@ -66,7 +68,7 @@ pub fn quantity(value: &Value) -> Option<f64> {
     value.as_f64().or_else(|| Some(Span::parse(value.as_str()?).ok()?.0 as f64))
 }
 
-/// Parses an answer file into its answers by task id.
+/// Parses a whole TOML text into answers by task id. Students' files need [`super::Answers`].
 ///
 /// # Errors
 /// Returns the rendered syntax errors.
@@ -79,6 +81,31 @@ pub fn answers(text: &str) -> Result<Map<String, Value>, String> {
     }
 }
 
+/// Checks the type of a prediction.
+fn check_prediction(measure: &str, answer: &Value, scenario: &Loaded) -> Result<(), String> {
+    let text = answer.as_str().map(str::trim);
+    let is_number = answer.is_number() || text.is_some_and(|text| text.parse::<f64>().is_ok());
+    let is = |word: &str| text.is_some_and(|text| text.eq_ignore_ascii_case(word));
+    let is_node = scenario.plan.nodes.iter().any(|node| is(&node.name));
+    let expected = match (measure, text) {
+        (_, Some(text)) if text.contains("...") => {
+            return Err("replace `...` with your answer".to_owned());
+        }
+        // A swarm generates its own nodes.
+        ("leader", Some(_)) if scenario.swarm.is_some() => return Ok(()),
+        ("leader", _) if is_node || is("none") => return Ok(()),
+        ("verdict", _) if is("pass") || is("fail") || is("inconclusive") => return Ok(()),
+        ("leader", _) => "a node's name in quotes, or \"none\"",
+        ("verdict", _) => "\"pass\" or \"fail\"",
+        _ if is_duration(measure) && is_number => return Err(NEEDS_UNIT.to_owned()),
+        (_, Some(text)) if is_duration(measure) => return Span::parse(text).map(drop),
+        _ if is_duration(measure) => "a duration",
+        _ if is_number => return Ok(()),
+        _ => "a number, without a unit",
+    };
+    Err(format!("the answer must be {expected}"))
+}
+
 impl Task {
     /// The task's scenario with the faults or settings of an answer.
     ///
@@ -86,7 +113,10 @@ impl Task {
     /// Explains why the answer is invalid or not permitted.
     pub fn apply(&self, answer: &Value) -> Result<Loaded, String> {
         match &self.kind {
-            Kind::Predict(..) | Kind::Program => Ok(self.scenario.clone()),
+            Kind::Program => Ok(self.scenario.clone()),
+            Kind::Predict(measure, _) => {
+                check_prediction(measure, answer, &self.scenario).map(|()| self.scenario.clone())
+            }
             Kind::Break { faults: types, max_faults, .. } => {
                 let faults = answer.as_array().filter(|faults| faults.iter().all(Value::is_object));
                 let faults = faults.ok_or("the answer must be a list of fault tables")?;
@@ -121,8 +151,14 @@ impl Task {
         for (key, value) in table.as_object().ok_or("the answer must be a table of settings")? {
             let key = format!("{prefix}{key}");
             match settings.get(&key) {
+                Some(_) if set.iter().any(|one| one.starts_with(&format!("{key}="))) => {
+                    return Err(format!("`{key}` is set twice"));
+                }
                 Some(allowed) if allowed.contains(value) => {
                     set.push(format!("{key}={}", toml_text::value(value)));
+                }
+                Some(Allowed::Between([Value::String(_), _])) if value.is_number() => {
+                    return Err(format!("`{key}`: {NEEDS_UNIT}"));
                 }
                 Some(allowed) => return Err(format!("`{key}` must be {allowed}")),
                 None if value.is_object() => self.overrides(&format!("{key}."), value, set)?,
@@ -154,13 +190,21 @@ impl Task {
             if let Err(why) = load(&values[0])
                 && values.iter().all(|value| load(value).is_err())
             {
-                return Err(format!(
-                    "`{key}` cannot be tuned: {}",
-                    why.lines().next().unwrap_or_default().trim_start_matches("error: ")
-                ));
+                return Err(format!("`{key}` cannot be tuned: {why}"));
             }
         }
         Ok(())
+    }
+
+    /// An error without its location, which is in generated text. A hint about a setting is omitted,
+    /// because it can contain the solution.
+    fn first_error(&self, report: &Report) -> String {
+        let error = report.findings().iter().find(|one| one.severity() == Severity::Error);
+        let Some(error) = error else { return report.to_string() };
+        match (&self.kind, error.help_lines()) {
+            (Kind::Break { .. }, [help, ..]) => format!("{}; {help}", error.message()),
+            _ => error.message().to_owned(),
+        }
     }
 
     fn reload(&self, faults: &[Value], set: &[String]) -> Result<Loaded, String> {
@@ -172,7 +216,7 @@ impl Task {
         let request = Request { set, ..Request::of(&self.id) };
         let loaded =
             load_text(toml_text::document(&document).as_bytes(), &request, &original.catalog);
-        let loaded = loaded.map_err(|report| report.render(false))?;
+        let loaded = loaded.map_err(|report| self.first_error(&report))?;
         // A setting can switch off an expectation that has a `where` condition.
         match original.plan.expectations.iter().find(|one| !loaded.plan.expectations.contains(one))
         {

@@ -2,6 +2,7 @@
 
 mod answer;
 mod read;
+mod sheet;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -9,6 +10,7 @@ use std::ops::Range;
 use serde_json::Value;
 
 pub use self::answer::{Allowed, answers, quantity};
+pub use self::sheet::Answers;
 use crate::load::Loaded;
 
 /// A list of graded tasks.
@@ -37,7 +39,8 @@ pub struct Task {
     pub kind: Kind,
     /// The teacher's scenario.
     pub scenario: Loaded,
-    runs: u32,
+    /// The number of seeds that the whole class shares, or `None` for the run in each handout.
+    runs: Option<u32>,
 }
 
 /// What a student submits for a task.
@@ -97,13 +100,18 @@ impl Task {
         crate::toml_text::document(self.scenario.whole.as_object().expect("a scenario is a table"))
     }
 
-    /// The seeds on which a student's answer is graded. A prediction or a fault schedule applies to
-    /// the one run in the handout, so the secret does not affect its seed.
+    /// Whether the task is about the run in each student's handout, whose seed depends on the id.
+    pub fn is_individual(&self) -> bool {
+        self.runs.is_none()
+    }
+
+    /// The seeds on which an answer is graded. Unless the task [is individual](Task::is_individual),
+    /// they are the same for all students, so that equal answers get equal grades.
     pub fn seeds(&self, student: &str, secret: &str) -> Range<u64> {
-        let secret = if matches!(self.kind, Kind::Tune(_) | Kind::Program) { secret } else { "" };
+        let [secret, student] = if self.is_individual() { ["", student] } else { [secret, ""] };
         // Feedback reveals seeds, so the hash must not be invertible.
         let [a, b, c, d, ..] = md5::compute(Value::from([secret, student, &self.id]).to_string()).0;
         let first = u64::from(u32::from_le_bytes([a, b, c, d]));
-        first..first + u64::from(self.runs)
+        first..first + u64::from(self.runs.unwrap_or(1))
     }
 }

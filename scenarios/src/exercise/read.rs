@@ -145,7 +145,6 @@ impl TaskTable {
                 "a task needs exactly one of `predict`, `break`, `tune` and `program`",
             ),
             ("seeds", self.seeds == Some(0), "a task needs at least one seed"),
-            ("seeds", self.seeds.is_some() && is_one_run, "`seeds` needs `tune` or `program`"),
             ("tolerance", self.tolerance.is_some() && !predicts, "`tolerance` needs `predict`"),
             (
                 "tolerance",
@@ -175,7 +174,7 @@ impl TaskTable {
             return Err((key, message.to_owned()));
         }
         let kind = self.kind(&scenario)?;
-        let runs = if is_one_run { 1 } else { self.seeds.unwrap_or(5).into() };
+        let runs = self.seeds.or((!is_one_run).then_some(5)).map(u32::from);
         let points = self.points.unwrap_or(1).into();
         let task = Task {
             id: self.id,

@@ -1,22 +1,24 @@
 //! `rehearsal grade`: grades one submission or a whole class.
 
+mod class;
+mod names;
 mod output;
-mod submissions;
+mod submission;
 
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use rehearsal_experiments::grade::{Grade, grade};
 use rehearsal_experiments::{exec, runner};
 use rehearsal_nodes::{NOT_REPEATABLE, Program};
 use rehearsal_scenarios::exercise::{Exercise, Kind, Task};
-use rehearsal_scenarios::nearest;
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::record::Judgement;
 use serde_json::Value;
 
+pub(super) use self::names::{ANSWERS, student_of};
 use self::output::Sheet;
-use self::submissions::Submission;
-pub(super) use self::submissions::{ANSWERS, student_of};
+use self::submission::Submission;
 use super::results::{probe_folder, put_file, shown};
 use super::{Exit, Failure, junit, options, say};
 
@@ -33,7 +35,7 @@ pub(crate) struct Args {
     /// Grade PATH as this student's submission [default: the name of the file or folder]
     #[arg(long, value_name = "ID")]
     student: Option<String>,
-    /// Derive the seeds of tuning and programming tasks from this text, to hide them from students
+    /// Derive the seeds that the class shares from this text, to hide them from students
     #[arg(long, value_name = "TEXT")]
     secret: Option<String>,
     /// Write the scores as CSV
@@ -71,25 +73,29 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     let files =
         [&args.csv, &args.junit, &args.gradescope].into_iter().flatten().map(PathBuf::as_path);
     let own: Vec<&Path> = files.chain([&*out]).collect();
-    let class = submissions::find(&args.submissions, args.student.as_deref(), &exercise, &own)?;
+    let not_submissions = [&own[..], &[Path::new(&args.exercise)]].concat();
+    let class::Class { submissions: mut class, skipped } =
+        class::find(&args.submissions, args.student.as_deref(), &exercise, &not_submissions)?;
     if args.gradescope.is_some() && class.len() > 1 {
         return Err(Failure::new(
             format!("--gradescope takes one submission, but there are {}", class.len()),
             "omit it: each student's feedback folder gets a results.json",
         ));
     }
-    let submission = |index: u64| &class[usize::try_from(index).expect("an index of the class")];
+    let is_named = args.student.is_some();
+    let ids: Vec<String> =
+        class.iter_mut().map(|one| handout_id(one, is_named, &exercise)).collect();
+    let place = |index: u64| usize::try_from(index).expect("an index of the class");
+    let submission = |index: u64| &class[place(index)];
     let secret = args.secret.as_deref().unwrap_or_default();
     let mut sheets = Vec::new();
     runner::for_each(
         class.len() as u64,
         options::runner(args.jobs, 0),
         |index| {
-            exercise
-                .tasks
-                .iter()
-                .map(|task| grade_task(task, submission(index), secret, catalog))
-                .collect()
+            let seeds = |task: &Task| task.seeds(&ids[place(index)], secret);
+            let tasks = exercise.tasks.iter();
+            tasks.map(|task| grade_task(task, submission(index), seeds(task))).collect()
         },
         |index, grades, _| {
             let sheet =
@@ -107,7 +113,10 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
         &sheets.iter().map(Sheet::junit).collect::<Vec<_>>(),
     )?;
     if !own.iter().any(|file| super::results::is_stdout(file)) {
-        say::out(&if args.json { output::json(&sheets) } else { output::text(&sheets) })?;
+        let print = if args.json { output::json } else { output::text };
+        say::out(&print(&sheets, &skipped))?;
+    } else if let Some(line) = output::skipped_line(&skipped) {
+        say::warn(&line);
     }
     Ok(match output::worst(sheets.iter().map(Sheet::verdict)) {
         Judgement::Pass => Exit::Held,
@@ -132,30 +141,39 @@ pub(super) fn load(source: &str, catalog: &[Entry]) -> Result<Exercise, Failure>
     Ok(exercise)
 }
 
-/// Nothing in one submission stops the grading of the others.
-fn grade_task(
-    task: &Task,
-    submission: &Submission,
-    secret: &str,
-    catalog: &[Entry],
-) -> Result<Grade, Failure> {
-    let graded = |answer: &Value| {
-        exec::catch_panic(|| grade(task, answer, task.seeds(&submission.student, secret), catalog))
+/// The id that selects the runs of individual tasks: that of `--student`, or else that of the
+/// handout, so that renaming a submission does not change its grade. A mismatch is noted.
+fn handout_id(submission: &mut Submission, is_named: bool, exercise: &Exercise) -> String {
+    let name = submission.student.clone();
+    let Some(Ok(answers)) = &submission.answers else { return name };
+    let id = answers.student.clone().filter(|_| !is_named).unwrap_or_else(|| name.clone());
+    let individual = exercise.tasks.iter().filter(|task| task.is_individual());
+    let tasks = Vec::from_iter(individual.map(|task| task.id.as_str())).join(", ");
+    let mismatch = match &answers.student {
+        Some(written) if *written != name => Some(format!("the handout was written for {written}")),
+        None if !is_named => Some("the answers have no `# Student:` line".to_owned()),
+        _ => None,
     };
-    let result = match task.kind {
-        Kind::Program => submission.program().map(|path| match Program::new(&path) {
+    if let Some(mismatch) = mismatch.filter(|_| !tasks.is_empty()) {
+        submission.notes.push(format!("{mismatch}; graded {tasks} with the seed of {id}"));
+    }
+    id
+}
+
+/// Nothing in one submission stops the grading of the others.
+fn grade_task(task: &Task, submission: &Submission, seeds: Range<u64>) -> Result<Grade, Failure> {
+    if let Some(problem) = submission.problem(task) {
+        return Ok(Grade::new(Judgement::Inconclusive, &problem.message));
+    }
+    let graded = |answer: &Value| exec::catch_panic(|| grade(task, answer, seeds.clone()));
+    let result = match (&task.kind, &submission.program, &submission.answers) {
+        (Kind::Program, Some(Ok(path)), _) => Ok(match Program::new(path) {
             Ok(program) => program.repeatable_only().bind(|| graded(&Value::Null)),
             // A missing interpreter is not the student's fault.
             Err(why) => Ok(Grade::new(Judgement::Inconclusive, why)),
         }),
-        _ => submission.answers().and_then(|answers| {
-            answers.get(&task.id).map(graded).ok_or_else(|| {
-                let similar = nearest(&task.id, answers.keys().map(String::as_str));
-                let hint =
-                    similar.map_or_else(String::new, |key| format!("; is `{key}` misspelled?"));
-                format!("no answer: the key `{}` is missing{hint}", task.id)
-            })
-        }),
+        (_, _, Some(Ok(answers))) => answers.get(task).map(graded),
+        _ => unreachable!("a task's part of a submission is present, or has a problem"),
     };
     match result {
         Err(why) => Ok(Grade::new(Judgement::Fail, why)),

@@ -8,7 +8,7 @@ use rehearsal_scenarios::exercise::{Exercise, Kind, Task};
 use rehearsal_sim::record::Judgement;
 use serde_json::{Value, json};
 
-use super::submissions::Submission;
+use super::submission::Submission;
 use crate::cli::junit::{Case, Found};
 use crate::cli::results::{run_line, shown};
 use crate::cli::{Failure, overwrite, say, shrink};
@@ -41,10 +41,19 @@ fn score((task, grade): (&Task, &Grade)) -> u64 {
     if grade.verdict == Judgement::Pass { task.points.into() } else { 0 }
 }
 
+/// Whether an answer was missing or invalid, so that nothing ran.
+fn is_rejected(task: &Task, grade: &Grade) -> bool {
+    grade.verdict == Judgement::Fail
+        && grade.counterexample.is_none()
+        && !matches!(task.kind, Kind::Program)
+}
+
 fn feedback(task: &Task, grade: &Grade) -> String {
     let text = grade.feedback.trim_end();
     match (&task.hint, grade.verdict) {
-        (Some(hint), Judgement::Fail) => format!("{text}\nhint: {hint}"),
+        (Some(hint), Judgement::Fail) if !is_rejected(task, grade) => {
+            format!("{text}\nhint: {hint}")
+        }
         (_, Judgement::Inconclusive) => format!("could not be graded: {text}"),
         _ => text.to_owned(),
     }
@@ -71,6 +80,35 @@ impl Sheet<'_> {
         [self.tasks().map(score).sum(), self.tasks().map(|(task, _)| u64::from(task.points)).sum()]
     }
 
+    /// `found`, or the kind of problem that prevents grading a part of the submission.
+    fn status(&self) -> &'static str {
+        let problem = self.tasks().find_map(|(task, _)| self.submission.problem(task));
+        problem.map_or("found", |problem| problem.kind)
+    }
+
+    /// Everything that needs the teacher's attention.
+    fn notes(&self) -> Vec<String> {
+        let mut notes: Vec<String> = Vec::new();
+        for grade in self.grades.iter().filter(|one| one.verdict == Judgement::Inconclusive) {
+            let line = grade.feedback.lines().next().unwrap_or_default().to_owned();
+            if !notes.contains(&line) {
+                notes.push(line);
+            }
+        }
+        let rejected = self.tasks().filter(|(task, grade)| is_rejected(task, grade));
+        let rejected: Vec<&str> = rejected.map(|(task, _)| task.id.as_str()).collect();
+        if !rejected.is_empty() {
+            notes.push(format!("no valid answer to {}", rejected.join(", ")));
+        }
+        notes.extend(self.submission.notes.iter().cloned());
+        notes
+    }
+
+    /// Whether no task could be graded, so that there is no score.
+    fn is_ungraded(&self) -> bool {
+        self.grades.iter().all(|grade| grade.verdict == Judgement::Inconclusive)
+    }
+
     fn counterexample(&self, task: &Task) -> PathBuf {
         self.out.join(&self.submission.student).join(format!("{}.toml", task.id))
     }
@@ -95,8 +133,10 @@ impl Sheet<'_> {
         let test = |(task, grade): (&Task, &Grade)| {
             let status = if grade.verdict == Judgement::Pass { "passed" } else { "failed" };
             // The feedback on a prediction contains the answer.
-            let visibility =
-                if matches!(task.kind, Kind::Predict(..)) { "after_published" } else { "visible" };
+            let is_hidden = matches!(task.kind, Kind::Predict(..))
+                && grade.verdict != Judgement::Inconclusive
+                && !is_rejected(task, grade);
+            let visibility = if is_hidden { "after_published" } else { "visible" };
             json!({
                 "name": task.id, "score": score((task, grade)), "max_score": task.points, "status": status,
                 "output": full_feedback(task, grade), "output_format": "text", "visibility": visibility,
@@ -104,14 +144,20 @@ impl Sheet<'_> {
         };
         let tests: Value = self.tasks().map(test).collect();
         let extra = json!({ "grader": "rehearsal", "student": self.submission.student });
-        format!("{}\n", json!({ "extra_data": extra, "score": self.total()[0], "tests": tests }))
+        let mut results = json!({ "extra_data": extra, "score": self.total()[0], "tests": tests });
+        if let notes @ [_, ..] = &self.notes()[..] {
+            results["output"] = notes.join("\n").into();
+            results["output_format"] = "text".into();
+        }
+        format!("{results}\n")
     }
 
     pub(super) fn junit(&self) -> (String, Vec<Case>) {
         let case = |(task, grade): (&Task, &Grade)| {
+            let problem = self.submission.problem(task);
             let found = (grade.verdict != Judgement::Pass).then(|| Found {
                 is_failure: grade.verdict == Judgement::Fail,
-                kind: word(grade.verdict).to_owned(),
+                kind: problem.map_or(word(grade.verdict), |problem| problem.kind).to_owned(),
                 message: grade.feedback.lines().next().unwrap_or_default().to_owned(),
                 text: full_feedback(task, grade),
             });
@@ -134,30 +180,39 @@ impl Sheet<'_> {
                 feedback(task, grade).lines().map(|line| format!("      {}\n", say::clean(line))),
             );
             if grade.counterexample.is_some() {
-                let program =
-                    self.submission.program().ok().filter(|_| matches!(task.kind, Kind::Program));
-                let bin = program
-                    .map(|path| format!(" --bin {}", text::path_argument(&path.to_string_lossy())));
-                out += &format!(
-                    "      reproduce: {}{}\n",
-                    run_line(&self.counterexample(task)),
-                    bin.unwrap_or_default()
-                );
+                let bin = match (&task.kind, &self.submission.program) {
+                    (Kind::Program, Some(Ok(path))) => {
+                        format!(" --bin {}", text::path_argument(&path.to_string_lossy()))
+                    }
+                    _ => String::new(),
+                };
+                out += &format!("      reproduce: {}{bin}\n", run_line(&self.counterexample(task)));
             }
         }
+        out.extend(
+            self.submission.notes.iter().map(|note| format!("note: {}\n", say::clean(note))),
+        );
         let [score, max] = self.total();
-        out + &format!("\n{}: {score}/{max} points\n", say::clean(&self.submission.student))
+        let total = if self.is_ungraded() {
+            "not graded".to_owned()
+        } else {
+            format!("{score}/{max} points")
+        };
+        out + &format!("\n{}: {total}\n", say::clean(&self.submission.student))
     }
 }
 
-/// The headings, then one row per student. An inconclusive task has no score.
+/// The headings, then one row per student. An inconclusive task has no score. The column `notes` is
+/// present only if a student has one.
 fn rows(sheets: &[Sheet<'_>]) -> Vec<Vec<String>> {
     let ids = sheets[0].tasks().map(|(task, _)| task.id.as_str());
+    let has_notes = sheets.iter().any(|sheet| !sheet.notes().is_empty());
     let mut rows = vec![
         ["student"]
             .into_iter()
             .chain(ids)
             .chain(["score", "max_score", "verdict"])
+            .chain(has_notes.then_some("notes"))
             .map(String::from)
             .collect(),
     ];
@@ -170,8 +225,10 @@ fn rows(sheets: &[Sheet<'_>]) -> Vec<Vec<String>> {
                 score(one).to_string()
             }
         }));
-        row.extend(sheet.total().map(|points| points.to_string()));
+        let [score, max] = sheet.total().map(|points| points.to_string());
+        row.extend([if sheet.is_ungraded() { String::new() } else { score }, max]);
         row.push(word(sheet.verdict()).to_owned());
+        row.extend(has_notes.then(|| say::clean(&sheet.notes().join("; "))));
         rows.push(row);
     }
     rows
@@ -183,20 +240,27 @@ pub(super) fn csv(sheets: &[Sheet<'_>]) -> String {
     rehearsal_reports::export::csv(&headings.iter().map(String::as_str).collect::<Vec<_>>(), rows)
 }
 
-pub(super) fn text(sheets: &[Sheet<'_>]) -> String {
+pub(super) fn skipped_line(skipped: &[String]) -> Option<String> {
+    let names = say::clean(&skipped.join(", "));
+    (!skipped.is_empty()).then(|| format!("skipped, not submissions: {names}"))
+}
+
+pub(super) fn text(sheets: &[Sheet<'_>], skipped: &[String]) -> String {
+    let skipped = skipped_line(skipped).map_or_else(String::new, |line| line + "\n");
     if let [only] = sheets {
-        return only.text();
+        return only.text() + &skipped;
     }
     let rows = rows(sheets);
-    let left: Vec<bool> = (0..rows[0].len()).map(|column| column == 0).collect();
+    let notes = sheets[0].grades.len() + 4;
+    let left: Vec<bool> = (0..rows[0].len()).map(|column| [0, notes].contains(&column)).collect();
     format!(
-        "{}\nfeedback and counterexamples: {}\n",
+        "{}\n{skipped}feedback and counterexamples: {}\n",
         table::table(&left, &rows),
         shown(sheets[0].out)
     )
 }
 
-pub(super) fn json(sheets: &[Sheet<'_>]) -> String {
+pub(super) fn json(sheets: &[Sheet<'_>], skipped: &[String]) -> String {
     let student = |sheet: &Sheet<'_>| {
         let task = |(task, grade): (&Task, &Grade)| {
             let file = grade
@@ -211,9 +275,10 @@ pub(super) fn json(sheets: &[Sheet<'_>]) -> String {
         let ([score, max], tasks) = (sheet.total(), sheet.tasks().map(task).collect::<Value>());
         json!({
             "student": sheet.submission.student, "verdict": sheet.verdict(), "score": score, "max_score": max,
-            "tasks": tasks,
+            "tasks": tasks, "submission": sheet.status(), "notes": sheet.notes(),
         })
     };
     let students: Value = sheets.iter().map(student).collect();
-    format!("{}\n", json!({ "exercise": sheets[0].exercise.name, "students": students }))
+    let exercise = &sheets[0].exercise.name;
+    format!("{}\n", json!({ "exercise": exercise, "students": students, "skipped": skipped }))
 }

@@ -141,7 +141,7 @@ impl Kind {
             }
             Kind::GradeTable => {
                 first_line.starts_with("student,")
-                    && first_line.ends_with(",score,max_score,verdict")
+                    && first_line.trim_end_matches(",notes").ends_with(",score,max_score,verdict")
             }
             Kind::Gradescope => text.starts_with(r#"{"extra_data":{"grader":"rehearsal""#),
             Kind::Starter | Kind::Document => false,

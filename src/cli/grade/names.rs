@@ -1,0 +1,111 @@
+//! Interprets the file names that students, browsers and learning platforms choose.
+
+use std::path::Path;
+
+/// The answer file of a handout.
+pub(crate) const ANSWERS: &str = "answers.toml";
+
+/// The last component of a path.
+pub(super) fn name(path: &Path) -> String {
+    path.file_name().unwrap_or_default().to_string_lossy().into_owned()
+}
+
+/// Whether the last extension is one of these, in any case.
+pub(super) fn has_extension(path: &Path, extensions: &[&str]) -> bool {
+    path.extension().is_some_and(|own| extensions.iter().any(|one| own.eq_ignore_ascii_case(one)))
+}
+
+pub(super) fn is_archive(path: &Path) -> bool {
+    has_extension(path, &["zip", "tar", "gz", "tgz", "bz2", "xz", "7z", "rar"])
+}
+
+/// Hidden files, backups, caches, and folders that a handout, rehearsal or a build tool creates.
+pub(super) fn is_generated(path: &Path) -> bool {
+    let name = name(path);
+    matches!(name.as_bytes(), [b'.' | b'~', ..] | [b'_', b'_', ..] | [.., b'~'])
+        || has_extension(path, &["bak"])
+        || ["scenarios", "results", "node_modules", "target", "venv"].contains(&name.as_str())
+}
+
+/// Whether a file is called `stem`, apart from its case, its extensions and a suffix such as ` (1)`.
+pub(super) fn is_copy_of(stem: &str, name: &str) -> bool {
+    let name = name.to_lowercase();
+    name.split('.').next().and_then(|base| base.strip_prefix(stem)).is_some_and(|suffix| {
+        let number = suffix.replace("copy", "").replace([' ', '-', '(', ')'], "");
+        suffix.chars().next().is_none_or(|first| " -(".contains(first))
+            && number.len() <= 2
+            && number.bytes().all(|byte| byte.is_ascii_digit())
+    })
+}
+
+/// Whether a file makes its folder a submission.
+pub(super) fn is_part(path: &Path) -> bool {
+    let name = name(path);
+    let is_answers = is_copy_of("answers", &name) && has_extension(path, &["toml", "txt"]);
+    path.is_file() && (is_answers || is_copy_of("node", &name))
+}
+
+/// The name of a folder, or that of a file without its extension.
+pub(super) fn stem(path: &Path) -> String {
+    let stem = if path.is_file() { path.file_stem() } else { path.file_name() };
+    let stem = stem.unwrap_or_default().to_string_lossy();
+    stem.strip_suffix(".toml").or(stem.strip_suffix(".tar")).unwrap_or(&stem).to_owned()
+}
+
+/// The student that a submission is named after.
+pub(crate) fn student_of(path: &Path) -> String {
+    let path = match path.file_name() {
+        Some(_) => std::path::absolute(path),
+        None => path.canonicalize(),
+    };
+    let path = path.unwrap_or_default();
+    stem(path.parent().filter(|_| is_part(&path)).unwrap_or(&path))
+}
+
+/// A name in a learning platform's export.
+pub(super) struct Upload<'a> {
+    /// What all uploads of the student have in common.
+    pub(super) student: String,
+    /// The name that the student gave the file.
+    pub(super) file: &'a str,
+    /// Canvas's prefix, which no two uploads share.
+    pub(super) unique_prefix: Option<&'a str>,
+}
+
+impl Upload<'_> {
+    pub(super) fn parse(name: &str) -> Option<Upload<'_>> {
+        // Moodle: `Jane Doe_123456_assignsubmission_file_answers.toml`.
+        if let Some((student, rest)) = name.split_once("_assignsubmission_") {
+            let file = rest.split_once('_').map_or("", |(_, file)| file);
+            return Some(Upload { student: student.to_owned(), file, unique_prefix: None });
+        }
+        // Blackboard: `HW1_jdoe_attempt_2025-01-15-10-30-00_answers.toml`.
+        if let Some((student, rest)) = name.split_once("_attempt_")
+            && let Some((time, file)) = rest.split_at_checked("2025-01-15-10-30-00".len())
+            && time.bytes().all(|byte| byte.is_ascii_digit() || byte == b'-')
+        {
+            return Some(Upload {
+                student: student.to_owned(),
+                file: file.trim_start_matches('_'),
+                unique_prefix: None,
+            });
+        }
+        // Canvas: `doejane_4411_98812_answers.toml`, with a user id and a file id.
+        let is_id = |part: &str| part.len() >= 3 && part.bytes().all(|byte| byte.is_ascii_digit());
+        name.match_indices('_').find_map(|(at, _)| {
+            let (user, rest) = name[at + 1..].split_once('_')?;
+            let (upload, file) = rest.split_once('_')?;
+            (is_id(user) && is_id(upload)).then(|| Upload {
+                student: format!("{}_{user}", name[..at].trim_end_matches("_LATE")),
+                file,
+                unique_prefix: name.strip_suffix(file),
+            })
+        })
+    }
+}
+
+/// A file's name without a platform's prefix.
+pub(super) fn original_name(path: &Path) -> String {
+    let name = name(path);
+    Upload::parse(&name).map_or(&*name, |upload| upload.file).to_owned()
+}
