@@ -6,54 +6,118 @@ use serde_json::Value;
 
 use crate::support::{Place, behind, repository};
 
-const EXERCISES: [&str; 6] =
-    ["paxos", "raft", "load-balancing", "checkpoint-recovery", "kafka", "quorums"];
-
 fn source(path: &str) -> String {
     fs::read_to_string(repository().join(path)).unwrap()
 }
 
-fn solution(exercise: &str) -> String {
+pub(crate) fn solution(exercise: &str) -> String {
     source(&format!("tests/cases/answers/{exercise}.toml"))
 }
 
-fn tasks(place: &Place, line: &str, code: i32) -> Vec<Value> {
+pub(crate) fn tasks(place: &Place, line: &str, code: i32) -> Vec<Value> {
     place.run_line(&format!("grade {line} --json")).exits(code).json()["students"][0]["tasks"]
         .as_array()
         .unwrap()
         .clone()
 }
 
+/// Runs the counterexample of a failed task.
+fn reproduce(place: &Place, task: &Value) -> Value {
+    place.run(&["run", task["counterexample"].as_str().unwrap(), "--json"]).exits(1).json()
+}
+
 #[test]
-fn every_task_has_a_right_and_a_wrong_answer() {
+fn a_counterexample_keeps_the_answer_and_the_conditions() {
     let place = Place::new();
-    for exercise in EXERCISES {
-        place.run_line(&format!("exercise {exercise}")).exits(0);
-        let blank = tasks(&place, &format!("{exercise} {exercise}"), 1);
-        assert!(
-            blank.iter().all(|task| task["feedback"].as_str().unwrap().starts_with("no answer"))
-        );
-        let (right, mut wrong) = (solution(exercise), String::new());
-        for (id, answer) in rehearsal::scenarios::exercise::answers(&right).unwrap() {
-            let lazy = match answer {
-                Value::Object(_) => "{}",
-                Value::Array(faults) if faults[0].get("loss").is_some() => {
-                    "[{ at = '1ms', for = '1ms', loss = 0.1 }]"
-                }
-                Value::Array(_) => "[{ at = '1ms', for = '1ms', partition = [['n1'], ['n2']] }]",
-                _ => "0",
-            };
-            wrong += &format!("{id} = {lazy}\n");
-        }
-        place.write("s1.toml", wrong);
-        let failed = tasks(&place, &format!("{exercise} s1.toml"), 1);
-        let is_saved =
-            |task: &Value| place.path(task["counterexample"].as_str().unwrap_or("none")).exists();
-        assert!(failed.iter().all(|task| task["score"] == 0 && is_saved(task)), "{failed:#?}");
-        place.write("s1.toml", right);
-        tasks(&place, &format!("{exercise} s1.toml"), 0);
-        assert!(!failed.iter().any(is_saved));
+    place.write("s1.toml", r#"timeouts."raft.election_timeout" = "500ms""#);
+    let task = &tasks(&place, "raft s1.toml", 1)[2];
+    let file = task["counterexample"].as_str().unwrap();
+    for kept in [r#"election_timeout = "500ms""#, r#"latency = "100ms..250ms""#, "crash = "] {
+        assert!(place.read(file).contains(kept), "{kept}");
     }
+    let run = reproduce(&place, task);
+    assert_eq!(run["metrics"]["elections"], 0);
+    for violation in run["violations"].as_array().unwrap() {
+        let message = violation["message"].as_str().unwrap();
+        assert!(task["feedback"].as_str().unwrap().contains(message), "{message}");
+    }
+    place.write("s1.toml", solution("raft"));
+    tasks(&place, "raft s1.toml", 0);
+    assert!(!place.path(file).exists());
+}
+
+#[test]
+fn one_bad_line_costs_one_task() {
+    let place = Place::new();
+    let right = solution("raft");
+    let others = right.split_once('\n').unwrap().1;
+    for (line, message) in [
+        ("successor = n3", r#"s1.toml:1: text needs quotes: write "n3""#),
+        ("successor = 3", "s1.toml:1: the answer must be a node's name"),
+        ("successor = ''", "s1.toml:1: the answer must be a node's name"),
+        ("successor = ...", "s1.toml:1: replace `...`"),
+        ("successor = \"...\"", "s1.toml:1: replace `...`"),
+        ("successor = \"n2", "s1.toml:1: invalid TOML"),
+        ("successor = [\"n2\",", "s1.toml:1: invalid TOML"),
+        ("successor = \"\"\"n2", "s1.toml:1: invalid TOML"),
+        ("successor: \"n2\"", "s1.toml:1: invalid TOML"),
+        ("successor = \"n1\"\nsuccessor = \"n2\"", "s1.toml:2: duplicate key"),
+        ("[sucessor]", "no answer: s1.toml:1: is `sucessor` misspelled?"),
+        ("# successor = \"n2\"", "no answer: s1.toml:1: this line is a comment"),
+    ] {
+        place.write("s1.toml", format!("{line}\n{others}"));
+        let graded = tasks(&place, "raft s1.toml", 1);
+        assert_eq!(Vec::from_iter(graded.iter().map(|task| &task["score"])), [0, 2, 2], "{line}");
+        let feedback = graded[0]["feedback"].as_str().unwrap();
+        assert!(feedback.starts_with(message) && !feedback.contains('\n'), "{line}: {feedback}");
+    }
+}
+
+#[test]
+fn the_layout_of_right_answers_does_not_matter() {
+    let place = Place::new();
+    let right = solution("quorums");
+    let tables = "[[half]]\nat = '1s'\npartition = [\n['n1', 'n2', 'client1'], # ]\n\
+        ['n3', 'n4', 'client2']\n]\n[flexible.paxos]\nprepare_quorum = 4\nslow-replicas = '40 ms'\n\
+        accept_quorum = 2\n[notes]\nhalf = 'a guess'";
+    for text in [
+        tables.as_bytes().to_vec(),
+        format!("```toml\n{}\n```", tables.split_once("[notes]").unwrap().0).into(),
+        format!("Name: Jane Doe\n[answers]\n{right}\nThanks!").into(),
+        right.replace("\"40ms\"", "\u{201c}40ms\u{201d}").replace(' ', "\u{a0}").into(),
+        [b"# Jos\xe9\r\n".as_slice(), right.as_bytes()].concat(),
+    ] {
+        place.write("s1.toml", text);
+        tasks(&place, "quorums s1.toml", 0);
+    }
+    place.write("s1.toml", format!("Jane Doe\n{right}"));
+    assert!(place.run_line("grade quorums s1.toml").exits(0).out.contains("ignored line 1"));
+}
+
+#[test]
+fn feedback_on_an_invalid_answer_gives_away_no_solution() {
+    let place = Place::new();
+    let quorums = "flexible.'paxos.accept_quorum' = 2\nflexible.'paxos.prepare_quorum' = 3";
+    for duration in ["40", "'40'", "40000000"] {
+        place.write("s1.toml", format!("slow-replicas = {duration}\n{quorums}"));
+        let out = place.run_line("grade quorums s1.toml").exits(1).out;
+        assert!(out.contains("s1.toml:1: a duration needs a unit"), "{out}");
+        assert!(out.contains("s1.toml:2: with 5 acceptors") && out.contains("s1: 0/5"), "{out}");
+        for leak in ["40ms", "40ns", "--set", "prepare_quorum = 4", "unsafe_quorums"] {
+            assert!(!out.contains(leak), "{out}");
+        }
+    }
+}
+
+#[test]
+fn a_warning_about_a_timeout_names_the_setting() {
+    let place = Place::new();
+    place.run_line("exercise raft --out s1").exits(0);
+    let run = "run s1/scenarios/timeouts.toml --set raft.election_timeout=8s..12s";
+    let err = place.run_line(run).exits(1).err;
+    assert!(!err.contains("warning"), "{err}");
+    let err = place.run_line(&format!("{run} --set raft.request_timeout=250ms")).exits(1).err;
+    assert!(err.contains("`request_timeout` (250ms) is below the round-trip time"), "{err}");
 }
 
 #[test]
@@ -67,8 +131,13 @@ fn an_answer_cannot_weaken_the_scenario() {
         ("stale-read = [{ at = '1s', wipe = 'servers' }]", "`wipe` is not permitted"),
         ("stale-read = [{ every = '1s', crash = 'any' }]", "`every` is not permitted"),
         ("stale-read = [{}, {}, {}]", "at most 2"),
+        ("timeouts.raft.election_timeout = 1000", "a duration needs a unit"),
+        (
+            "timeouts = { raft.election_timeout = '1s', 'raft.election_timeout' = '2s' }",
+            "set twice",
+        ),
         ("stale_read = []", "is `stale_read` misspelled?"),
-        ("expect = []\ntimeouts = {}", "expected metric.elections"),
+        ("expect = []\ntimeouts = {}", "expected metric."),
     ] {
         place.write("s1.toml", answer);
         let out = place.run_line("grade raft s1.toml").exits(1).out;
@@ -98,7 +167,7 @@ fn an_answer_cannot_weaken_the_scenario() {
 }
 
 #[test]
-fn seeds_depend_on_the_student_and_the_secret() {
+fn shared_seeds_depend_only_on_the_secret() {
     let place = Place::new();
     place.write("s1.toml", "timeouts = {}");
     let out = |flags: &str| place.run_line(&format!("grade raft s1.toml {flags}")).exits(1).out;
@@ -106,10 +175,30 @@ fn seeds_depend_on_the_student_and_the_secret() {
         out(flags).split("seed ").nth(1).unwrap().split(':').next().unwrap().to_owned()
     };
     assert_eq!(seed("--jobs 1"), seed("--student s1"));
-    assert_ne!(seed("--student s1"), seed("--student s2"));
+    assert_eq!(seed("--student s1"), seed("--student s2"));
     assert_ne!(seed("--secret a"), seed("--secret b"));
     let out = out("--jobs 1").replace("      ", "");
     place.run_line(&behind("reproduce:", &out).replacen("rehearsal ", "", 1)).exits(1);
+}
+
+#[test]
+fn an_individual_task_keeps_the_seed_of_its_handout() {
+    let place = Place::new();
+    place.write(
+        "own.toml",
+        "title = 't'\n[[task]]\nid = 'a'\nquestion = 'q'\npredict = 'operations.called'\n\
+         [task.scenario]\nprotocol = 'ping'\nduration = '5s'\nworkload.rate = '1000/s'",
+    );
+    place.run_line("exercise own.toml --out s1").exits(0);
+    let run = place.run_line("run s1/scenarios/a.toml --json").exits(0).json();
+    let answer = format!("a = {}", run["operations"]["called"]);
+    place.write("s2/answers.toml", place.read("s1/answers.toml") + &answer);
+    let out = place.run_line("grade own.toml s2").exits(0).out;
+    assert!(out.contains("written for s1; graded a with the seed of s1"), "{out}");
+    let out = place.run_line("grade own.toml s2 --student s2").exits(1).out;
+    assert!(out.contains("written for s1; graded a with the seed of s2"), "{out}");
+    place.write("s2/answers.toml", answer);
+    assert!(place.run_line("grade own.toml s2").exits(1).out.contains("no `# Student:` line"));
 }
 
 #[test]
@@ -118,10 +207,12 @@ fn a_class_is_reported_in_every_format_and_nothing_is_overwritten() {
     place.run_line("exercise quorums --out class/s1").exits(0);
     place.write("class/s1/answers.toml", solution("quorums"));
     place.run_line("exercise quorums --out class/s1").exits(2);
-    place.write("class/=1+1.toml", b"\xff not text");
+    place.write("class/=1+1.toml", "half = []");
     for _ in 0..2 {
         place.run_line("grade quorums class --csv class/grades.csv --junit junit.xml").exits(1);
-        let rows = "student,slow-replicas,half,flexible,score,max_score,verdict\n'=1+1,0,0,0,0,5,fail\ns1,1,2,2,5,5,pass\n";
+        let rows = "student,slow-replicas,half,flexible,score,max_score,verdict,notes\n\
+            '=1+1,0,0,0,0,5,fail,\"no valid answer to slow-replicas, half, flexible\"\n\
+            s1,1,2,2,5,5,pass,\n";
         assert_eq!(place.read("class/grades.csv"), rows);
         assert!(place.read("junit.xml").contains(r#"tests="6" failures="3""#));
         place.run_line("grade quorums class/s1 --gradescope results.json").exits(0);
@@ -175,12 +266,23 @@ fn each_lab_fails_its_starter_and_passes_its_solution() {
             assert!(
                 place
                     .read(task["counterexample"].as_str().unwrap())
-                    .starts_with("# A counterexample")
+                    .starts_with("# The graded run")
             );
         }
         place.write(&format!("{lab}/node.py"), source(&format!("examples/labs/{lab}.py")));
         tasks(&place, &format!("{lab}-lab {lab}"), 0);
     }
+}
+
+#[test]
+#[ignore = "full tier"]
+fn a_program_that_leaves_a_check_without_evidence_fails() {
+    let place = Place::new();
+    place.write("s1.py", source("tests/cases/answers/refuse.py"));
+    let out = place.run_line("grade raft-lab s1.py --csv -").exits(1).out;
+    let row: Vec<&str> = out.lines().nth(1).unwrap().split(',').collect();
+    let ["s1", scores @ .., _, "fail"] = &row[..] else { panic!("{out}") };
+    assert!(scores.iter().all(|score| *score == "0"), "{out}");
 }
 
 #[test]

@@ -10,6 +10,7 @@ mod check_inputs;
 mod chrome;
 mod contract;
 mod evidence;
+mod exercises;
 mod exhaustive;
 mod exit_codes;
 mod explore;
@@ -18,6 +19,7 @@ mod failures;
 mod flags;
 mod gallery;
 mod grade;
+mod grade_submissions;
 mod hunt;
 mod input_files;
 #[cfg(unix)]
