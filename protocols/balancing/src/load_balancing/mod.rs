@@ -180,6 +180,7 @@ impl Protocol for LoadBalancing {
         ("served", "requests served"),
         ("retries", "retries"),
         ("timeouts", "timeouts"),
+        ("client_timeouts", "client timeouts"),
         ("backend_requests_max", "most requests at a backend"),
     ];
     const PROBES: &'static [Probe] = &[];

@@ -3,13 +3,36 @@
 use rehearsal_protocols_common::events::consensus::Event::Restored;
 use rehearsal_sim::authoring::{Checked, Checks};
 use rehearsal_sim::holds;
+use rehearsal_sim::invariant::Invariant;
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{LocalTime, SimTime};
 
 use super::{Consul, Event};
+use crate::fenced_store::WriteOrder;
 
 const SESSIONS: &str = "Consul documentation, Sessions";
+
+pub(super) const HOLDERS_WRITE_IN_ORDER: Invariant<Event> = Invariant {
+    name: "holders_write_in_order",
+    sentence: "the store accepts no write from a lock holder after a write from its successor",
+    citation: "Burrows, The Chubby lock service, OSDI 2006, section 2.4",
+    new: |cluster| {
+        Box::new(WriteOrder::<Event>::new(
+            cluster,
+            |note| match *note.event {
+                Event::Written(index) => Some((note.node, index)),
+                _ => None,
+            },
+            |store, index, latest| {
+                format!(
+                    "{store} accepted a write from a former lock holder (modify index {index}) \
+                     after one from its successor ({latest})"
+                )
+            },
+        ))
+    },
+};
 
 pub(super) fn register(checks: &mut Checks<Consul>) {
     checks
@@ -23,22 +46,6 @@ pub(super) fn register(checks: &mut Checks<Consul>) {
             },
         )
         .cite(SESSIONS);
-    checks
-        .events(
-            "holders_write_in_order",
-            "the store accepts no write from a lock holder after a write from its successor",
-            |latest: &mut u64, note, _| {
-                let Event::Written(index) = *note.event else { return Checked::Skipped };
-                *latest = index.max(*latest);
-                holds!(
-                    index == *latest,
-                    "{:?} accepted a write from a former lock holder (modify index {index}) after \
-                     one from its successor ({latest})",
-                    note.node
-                )
-            },
-        )
-        .cite("Burrows, The Chubby lock service, OSDI 2006, section 2.4");
     checks
         .events(
             "checked_before_discovery",

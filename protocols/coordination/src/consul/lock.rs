@@ -11,7 +11,7 @@ use super::bugs::Bug;
 use super::state::{Lock, Request, Response, SessionId};
 use super::{Consul, Event, Fx, Message, Role, Timer};
 
-const WRITE_INTERVAL: Span = Span::millis(100);
+pub(super) const WRITE_INTERVAL: Span = Span::millis(100);
 /// The time after which an unanswered request to the agent is sent again.
 const RESEND_AFTER: Span = Span::secs(2);
 /// A holder stops if its agent is silent for this long: the Go client's `DefaultLockWaitTime`.

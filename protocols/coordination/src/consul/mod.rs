@@ -82,7 +82,8 @@ impl Protocol for Consul {
         Timer = Timer,
         Record = Record,
         Event = Event,
-        Bug = bugs::Bug,
+        Bug = bugs::Bug;
+        INVARIANTS = &[checks::HOLDERS_WRITE_IN_ORDER]
     );
     const CHECKS: Option<fn(&mut Checks<Self>)> = Some(checks::register);
     const RANKS: &'static [&'static str] = &["follower", "candidate", "leader", DAMAGED];
@@ -163,14 +164,10 @@ impl Protocol for Consul {
     }
 
     fn assess(_: &config::Config, run: &mut Assessment) {
-        for (name, reason) in [
-            ("session_expiry_ns", "no session expired"),
-            ("lock_handover_ns", "the lock never changed hands"),
-        ] {
-            match run.metric(&format!("{name}_max")) {
-                0 => run.unchecked(&[name], reason),
-                longest => run.set_metric(name, longest.unsigned_abs()),
-            }
+        match run.metric("session_expiry_ns_max") {
+            0 => run.unchecked(&["session_expiry_ns"], "no session expired"),
+            longest => run.set_metric("session_expiry_ns", longest.unsigned_abs()),
         }
+        crate::fenced_store::assess_handover(run, "lock_handover_ns", lock::WRITE_INTERVAL);
     }
 }

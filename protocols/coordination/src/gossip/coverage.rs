@@ -72,6 +72,12 @@ impl Monitor<Event> for Coverage {
         let missed =
             self.known.iter().flatten().map(|known| started - u64::from(known.count_ones()));
         run.set_metric("uninformed", missed.sum());
+        let everywhere = self.known.iter().flatten().fold(RumourSet::MAX, |all, one| all & one);
+        let spreading =
+            (0u32..).zip(self.starts).filter(|(rumour, _)| everywhere >> *rumour & 1 == 0);
+        if let Some(oldest) = spreading.filter_map(|(_, start)| start).min() {
+            run.set_metric("unfinished_spread_ns", run.elapsed().0.saturating_sub(oldest.0));
+        }
         run.set_metric("deliveries", self.deliveries);
         run.set_metric("spread_ns", self.slowest.0);
         Ok(())

@@ -234,7 +234,10 @@ impl Protocol for Gossip {
     fn assess(config: &Config, run: &mut Assessment) {
         let [spread, silence, timeouts] = ["spread_ns", "silence_total_ms", "timeouts"]
             .map(|name| run.metric(name).unsigned_abs());
-        run.set_metric("rounds", spread.div_ceil(config.round.0));
+        // Anti-entropy never gives up on a rumour, so one that a node lacks is still spreading.
+        let unfinished =
+            if config.stop_after == 0 { run.metric("unfinished_spread_ns") } else { 0 };
+        run.set_metric("rounds", spread.max(unfinished.unsigned_abs()).div_ceil(config.round.0));
         run.set_metric("silence_mean_ms", silence / timeouts.max(1));
         run.scheduled("rumours", (0..config.rumours).map(|rumour| config.start_of(rumour)));
         if config.rumours == 0 {

@@ -2,11 +2,33 @@
 
 use rehearsal_sim::authoring::{Checked, Checks};
 use rehearsal_sim::holds;
+use rehearsal_sim::invariant::Invariant;
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::SortedMap;
 
 use super::message::{SessionId, Zxid};
 use super::{Event, ZooKeeper};
+use crate::fenced_store::WriteOrder;
+
+pub(super) const WRITES_FOLLOW_TOKENS: Invariant<Event> = Invariant {
+    name: "writes_follow_tokens",
+    sentence: "a store never accepts a write with a stale fencing token",
+    citation: "Kleppmann 2016, How to do distributed locking (fencing tokens)",
+    new: |cluster| {
+        Box::new(WriteOrder::<Event>::new(
+            cluster,
+            |note| match *note.event {
+                Event::Wrote { writer, token } => Some((writer, token)),
+                _ => None,
+            },
+            |writer, token, highest| {
+                format!(
+                    "{writer} wrote with token {token} after a successor wrote with token {highest}"
+                )
+            },
+        ))
+    },
+};
 
 pub(super) fn register(checks: &mut Checks<ZooKeeper>) {
     broadcast(checks);
@@ -143,18 +165,4 @@ fn recipes(checks: &mut Checks<ZooKeeper>) {
             },
         )
         .cite(RECIPES);
-    checks
-        .events(
-            "writes_follow_tokens",
-            "a store never accepts a write with a stale fencing token",
-            |highest: &mut u64, note, _| {
-                let Event::Wrote { writer, token } = *note.event else { return Checked::Skipped };
-                *highest = token.max(*highest);
-                holds!(
-                    token == *highest,
-                    "{writer:?} wrote with token {token} after a successor wrote with token {highest}"
-                )
-            },
-        )
-        .cite("Kleppmann 2016, How to do distributed locking (fencing tokens)");
 }

@@ -139,7 +139,8 @@ impl Protocol for ZooKeeper {
         Timer = Timer,
         Record = Record,
         Event = Event,
-        Bug = bugs::Bug,
+        Bug = bugs::Bug;
+        INVARIANTS = &[checks::WRITES_FOLLOW_TOKENS]
     );
     const USES_CONNECTIONS: bool = true;
     const CHECKS: Option<fn(&mut Checks<Self>)> = Some(checks::register);
@@ -226,11 +227,8 @@ impl Protocol for ZooKeeper {
         reach.missing_majority(Role::Server)
     }
 
-    fn assess(_: &config::Config, run: &mut Assessment) {
-        run.set_metric("handover_ns", run.metric("handover_ns_max").unsigned_abs());
-        if run.metric("handover_ns") == 0 {
-            run.unchecked(&["handover_ns"], "the lock never changed hands");
-        }
+    fn assess(config: &config::Config, run: &mut Assessment) {
+        crate::fenced_store::assess_handover(run, "handover_ns", config.write_interval);
         if run.metric("acquisitions") == 0 {
             run.unchecked(&["one_live_holder"], "the lock was never acquired");
         }

@@ -132,9 +132,13 @@ impl Losses {
         if self.first_from_recovery.is_none() {
             run.unchecked(&["site_rto_ns"], "the recovery site served no request");
         }
+        let is_down = self.retrying.is_some_and(|(first, last)| last.since(first) >= OUTAGE);
+        if is_down {
+            run.warn("no site was serving at the end");
+        }
         if !self.has_failed_over {
             run.unchecked(&["site_rpo_ns"], "there was no failover");
-            if self.retrying.is_some_and(|(first, last)| last.since(first) >= OUTAGE) {
+            if is_down {
                 run.unchecked(
                     &["site_lost_writes", "no_unexpected_loss"],
                     "no site was serving at the end",

@@ -253,6 +253,9 @@ impl Protocol for Hadoop {
         if run.metric("re_replicated_at_ms_max") <= run.metric("under_replicated_at_ms_max") {
             let reason = "re-replication did not start or did not finish";
             run.unchecked(&["re_replication_ns", "re_replication_ms_max"], reason);
+            if run.metric("dead_datanodes") > 0 && run.metric("under_replicated_blocks_max") > 0 {
+                run.warn("re-replication did not finish");
+            }
         }
         if run.metric("jobs_succeeded") > 0 {
             return run.job(JobStatus::Finished);

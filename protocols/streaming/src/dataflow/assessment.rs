@@ -1,6 +1,7 @@
 //! How a job ended, and which guarantee its results were checked against.
 
 use rehearsal_sim::assessment::{Assessment, JobStatus};
+use rehearsal_sim::time::Span;
 
 use super::graph::{Action, Graph};
 use super::tells::Certain;
@@ -26,6 +27,12 @@ pub(super) fn assess(config: &Config, run: &mut Assessment) {
         && graph.operators.iter().any(|step| is_endless(&step.action));
     if !is_unbounded {
         run.job(status);
+    }
+    if status != JobStatus::Finished {
+        // Source tasks measure lag, but only while they run.
+        let lag_ms = unread_age(graph, run.metric("records_read").unsigned_abs(), run.elapsed()).0
+            / 1_000_000;
+        run.set_metric("lag_ms_max", lag_ms.max(run.metric("lag_ms_max").unsigned_abs()));
     }
     if run.metric("records_read") == 0 {
         run.warn("no record was read");
@@ -56,6 +63,33 @@ pub(super) fn assess(config: &Config, run: &mut Assessment) {
         run.warn_of("overcounted", "overcounted");
         run.warn_of("results_repeated", "duplicate results");
     }
+}
+
+/// A lower bound on the age of the oldest unread record: the time since the logs first held more
+/// records than were read.
+fn unread_age(graph: &Graph, read: u64, now: Span) -> Span {
+    let written_by = |time| {
+        let mut total = 0u64;
+        for step in &graph.operators {
+            let Action::Source(log) = &step.action else { continue };
+            for partition in 0..log.partitions {
+                let limit = log.end(partition).min(read + 1);
+                total += first_below(limit, &|number| log.written(partition, number).0 > time);
+            }
+        }
+        total
+    };
+    Span(now.0 - first_below(now.0, &|time| written_by(time) > read))
+}
+
+/// The first number that satisfies a monotonic predicate, or `limit` if none below it does.
+fn first_below(limit: u64, predicate: &dyn Fn(u64) -> bool) -> u64 {
+    let (mut low, mut high) = (0, limit);
+    while low < high {
+        let middle = low.midpoint(high);
+        (low, high) = if predicate(middle) { (low, middle) } else { (middle + 1, high) };
+    }
+    low
 }
 
 fn weaker_guarantee(config: &Config, run: &Assessment) -> Option<&'static str> {

@@ -544,6 +544,10 @@ impl Coordinator {
     }
 
     pub(super) fn on_timer(&mut self, timer: Timer, fx: &mut Fx<'_>) {
+        // A checkpoint that expires or never completes has taken at least this long.
+        if let Some(oldest) = self.pending.values().next() {
+            fx.gauge("checkpoint_ms", (fx.now().since(oldest.since).0 / 1_000_000).cast_signed());
+        }
         match timer {
             Timer::Repeat => self.repeat(fx),
             Timer::Checkpoint => {

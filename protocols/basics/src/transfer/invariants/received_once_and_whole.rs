@@ -4,9 +4,11 @@
 //! What a receiver held when it crashed is gone, and the file is sent to it anew: packets are taken once
 //! in each of its lives. Cost: what is missing before the last packet that came, file by file.
 
+use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::{SortedMap, SortedSet};
+use rehearsal_sim::time::SimTime;
 
 use crate::transfer::{Event, Ticks};
 
@@ -22,6 +24,7 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
                 cluster: cluster.clone(),
                 taken: SortedMap::new(),
                 whole: SortedSet::new(),
+                unfinished: SortedMap::new(),
             },
         )
     },
@@ -33,6 +36,8 @@ struct ReceivedOnceAndWhole {
     taken: SortedMap<(NodeId, NodeId, u64), (u64, Ticks)>,
     /// By sender: the files that somebody had whole and whose sender does not know it yet.
     whole: SortedSet<(NodeId, u64)>,
+    /// The start of each transfer that no receiver has completed, by sender and file.
+    unfinished: SortedMap<(NodeId, u64), SimTime>,
 }
 
 impl ReceivedOnceAndWhole {
@@ -43,6 +48,20 @@ impl ReceivedOnceAndWhole {
 }
 
 impl Monitor<Event> for ReceivedOnceAndWhole {
+    /// A sender abandons its files when it crashes.
+    fn crashed(&mut self, node: NodeId, _: SimTime) {
+        self.unfinished.retain(|(sender, _), _| *sender != node);
+    }
+
+    /// Counts unfinished transfers towards the longest one, once there is a measurement.
+    fn finish(&mut self, run: &mut Assessment) -> Result<(), Breach> {
+        let longest = run.metric("transfer_ns_max").unsigned_abs();
+        if let Some(began) = self.unfinished.values().min().filter(|_| longest > 0) {
+            run.set_metric("transfer_ns_max", longest.max(run.elapsed().0.saturating_sub(began.0)));
+        }
+        Ok(())
+    }
+
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
         match *note.event {
             Event::Took { from, file, packet, life } => {
@@ -59,6 +78,7 @@ impl Monitor<Event> for ReceivedOnceAndWhole {
                 let taken = self.taken.get(&(note.node, from, file));
                 let first = taken.map_or(0, |(_, ticks)| ticks.below());
                 self.whole.insert((from, file));
+                self.unfinished.remove(&(from, file));
                 if first == packets {
                     return Ok(());
                 }
@@ -72,7 +92,10 @@ impl Monitor<Event> for ReceivedOnceAndWhole {
                     &format!("finished sending file {file} before it was received"),
                 ),
             },
-            Event::Began { .. } => Ok(()),
+            Event::Began { file, .. } => {
+                self.unfinished.insert((note.node, file), note.at);
+                Ok(())
+            }
         }
     }
 }

@@ -21,7 +21,6 @@ pub(super) struct Durability {
     /// By participant, then by transaction.
     states: Vec<Vec<State>>,
     longest: Span,
-    now: SimTime,
     last_blocked: SimTime,
     examined: u64,
 }
@@ -32,7 +31,6 @@ impl Durability {
             cluster: cluster.clone(),
             states: vec![Vec::new(); cluster.voters],
             longest: Span::ZERO,
-            now: SimTime::ZERO,
             last_blocked: SimTime::ZERO,
             examined: 0,
         }
@@ -41,7 +39,6 @@ impl Durability {
 
 impl Monitor<Event> for Durability {
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
-        self.now = note.at;
         let Some(states) = self.states.get_mut(note.node.index()) else { return Ok(()) };
         match note.event {
             Event::VotedYes(id) => {
@@ -91,7 +88,7 @@ impl Monitor<Event> for Durability {
             if let State::InDoubt(since) = *state {
                 open += 1;
                 is_blocked |= since < self.last_blocked;
-                self.longest = self.longest.max(self.now.since(since));
+                self.longest = self.longest.max(SimTime(run.elapsed().0).since(since));
             }
         }
         run.set_metric("in_doubt_at_end", open);
