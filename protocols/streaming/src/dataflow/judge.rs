@@ -164,8 +164,10 @@ fn rows_of(table: &Table, step: &Step) -> Vec<String> {
     let text = |(time, value): (EventTime, i64)| {
         let end = if is_late { time } else { time.plus(Span::millis(1)) };
         let numbers = (0..62).filter(|bit| value >> bit & 1 == 1).map(|bit| (bit + 1).to_string());
-        let millis = u64::try_from(end.0).unwrap_or(0);
-        format!("{}: {}", Span::millis(millis), numbers.collect::<Vec<_>>().join(" "))
+        let nanos = u64::try_from(end.0).unwrap_or(0).checked_mul(1_000_000);
+        // A global window ends with the stream.
+        let end = nanos.map_or_else(|| "end".to_owned(), |nanos| Span(nanos).to_string());
+        format!("{end}: {}", numbers.collect::<Vec<_>>().join(" "))
     };
     rows.into_iter().map(text).collect()
 }
