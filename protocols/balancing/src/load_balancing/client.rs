@@ -71,7 +71,7 @@ impl Client {
         };
         // Both are sampled now, so that later requests do not depend on which ones are hedged.
         let demand = service_time(distribution, size, fx);
-        let hedge_demand = match Options::of(fx).hedge_demand {
+        let hedge_demand = match config.client.hedge_after.and(Options::of(fx).hedge_demand) {
             Some(HedgeDemand::Independent) => service_time(distribution, size, fx),
             Some(HedgeDemand::Same) | None => demand,
         };

@@ -67,7 +67,8 @@ impl Rumours {
             Input::Timer(Timer::Originate(rumour)) => self.originate(rumour, fx),
             Input::Message { from, body: Message::Pull } => self.push(from, fx),
             Input::Message { from, body: Message::Push(rumours) } => {
-                if fx.config().stop_after > 0 && !fx.config().blind {
+                let config = fx.config();
+                if config.stop_after > 0 && !config.blind && config.spread != Spread::Flood {
                     fx.send(
                         from,
                         Message::Feedback {
