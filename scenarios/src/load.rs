@@ -354,8 +354,13 @@ impl Draft {
         let swarm = resolved
             .as_ref()
             .and_then(|(plan, entry)| Swarm::read(&mut desk, plan, entry, catalog, &self.said));
-        if let Some((plan, _)) = &resolved {
+        if let Some((plan, entry)) = &resolved {
             recorded::warn_if_cut_off(&mut desk, plan);
+            // A swarm chooses each setting without regard to the others.
+            if swarm.is_none() && !is_generated {
+                let axes: Vec<_> = self.matrix.iter().flat_map(Matrix::paths).collect();
+                resolve::warn_if_unmet(&mut desk, entry, &axes);
+            }
         }
         if self.point.is_some() {
             // The expectation may belong to a point that was not requested.

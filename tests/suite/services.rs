@@ -88,7 +88,7 @@ fn a_setting_without_effect_gets_a_warning() {
     // Each case has `?` replaced by a value that causes the warning, and by one that does not.
     for (settings, values, message) in [
         ("services.client.policy = 'random'\n@a = ?", ["{ store = 'plain' }", "{}"], "`policy`"),
-        ("services.client = { backoff.max_interval = '1s', retries = ? }", ["0", "1"], "`backoff`"),
+        ("services.client = { backoff.max_interval = '1s', retries = ? }", ["0", "1"], "backoff`"),
         ("services.client = { retry_budget = {}, retries = ? }", ["0", "1"], "`retry_budget`"),
         ("services.client = { deadline = '5s', retries = ? }", ["0", "1"], "`deadline`"),
         ("services.client = { deadline = '9ms', hedge_after = '?ms' }", ["9", "8"], "hedged"),

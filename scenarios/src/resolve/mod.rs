@@ -8,6 +8,7 @@ mod groups;
 mod network;
 mod nodes;
 mod pattern;
+mod requirements;
 mod timeline;
 mod topology;
 mod totals;
@@ -31,6 +32,7 @@ use crate::tree::{Path, Tree};
 use crate::values::Names;
 
 pub(crate) use cast::{Cast, each};
+pub(crate) use requirements::warn_if_unmet;
 
 const LONGEST: Span = Span::secs(10 * 365 * 24 * 3600);
 

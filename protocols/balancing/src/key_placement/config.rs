@@ -44,10 +44,12 @@ pub struct Config {
     /// Virtual nodes per cache, for `ring` only. Higher values distribute keys more evenly. 1
     /// to 10000. Default 100.
     #[schemars(range(min = 1, max = 10_000))]
+    #[schemars(extend("x-requires" = { "algorithm": ["ring"] }))]
     pub virtual_nodes: u32,
     /// Lookup table size, for `maglev` only. 1 to 1000000, rounded up to a prime. Default 65537
     /// (Maglev's small table).
     #[schemars(range(min = 1, max = 1_000_000))]
+    #[schemars(extend("x-requires" = { "algorithm": ["maglev"] }))]
     pub table_size: u32,
     /// Treat each key as a precomputed hash and do not hash it again. Default false.
     pub hashed_keys: bool,

@@ -28,19 +28,32 @@ pub struct Config {
     /// Number of backends that `power_of_d`, `ewma`, `peak_ewma` and `haproxy_random` sample and
     /// compare for each request. 1 to 16. Default 2.
     #[schemars(range(min = 1, max = MOST_CHOICES))]
+    #[schemars(extend("x-requires" = {
+        "policy": ["power_of_d", "ewma", "peak_ewma", "haproxy_random"]
+    }))]
     pub choices: u32,
     /// Load bound for `hash_ring`, as a percentage of a backend's fair share of outstanding
     /// requests. Excess requests go to the next backend on the ring (HAProxy's
     /// `hash-balance-factor`). Must exceed 100. Default: unbounded.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 101))]
+    #[schemars(extend("x-requires" = { "policy": ["hash_ring"] }))]
     pub hash_balance_factor: Option<u32>,
     /// Time constant of the latency average in `ewma` and `peak_ewma`: a sample's weight falls to
     /// 37% after this time. Default 10s (as in Finagle and ingress-nginx).
+    #[schemars(extend("x-requires" = { "policy": ["ewma", "peak_ewma"] }))]
     pub decay: Span,
     /// Backend weights in node order, starting with `n1`. 0 to 256; a backend with weight 0
     /// receives no requests. Unlisted backends have weight 1.
     #[schemars(extend("x-per-node" = true))]
+    #[schemars(extend("x-requires" = {
+        "policy": {
+            "not": ["random", "shortest_queue", "idle_queue", "ewma", "peak_ewma", "first"]
+        },
+        // nginx's fallback from a full or failed backend is weighted under every policy.
+        "profile": ["nginx-1.22"],
+        "weights": [0]
+    }))]
     pub weights: Vec<u32>,
     /// Relative backend speeds in node order, starting with `n1`. At 0.2, a request takes five
     /// times as long. 0.001 to 1000. Unlisted backends have speed 1.
@@ -52,6 +65,7 @@ pub struct Config {
     pub demand: Demand,
     /// Additional service time per kilobyte of request payload (`size` in `[workload]`).
     /// Default 0s: size affects only network transmission time.
+    #[schemars(extend("x-requires" = { "/workload.size": true }))]
     pub per_kilobyte: Span,
     /// Up to 4 request classes, highest priority first. Requests are assigned to classes at random,
     /// and a `station` with the `"priority"` discipline serves classes in this order. Metrics such
@@ -88,9 +102,20 @@ pub struct Config {
     pub max_fails: Option<u32>,
     /// Period over which `max_fails` is counted, and for which the backend then stays marked down.
     /// Default 10s (nginx 1.22).
+    #[schemars(extend("x-requires" = { "max_fails": true, "profile": ["nginx-1.22"] }))]
     pub fail_timeout: Span,
     /// Time over which a recovered backend ramps up to its full weight (HAProxy's `slowstart`).
     /// HAProxy's static policies and nginx's policies ignore it. Default 0s: no ramp-up.
+    #[schemars(extend("x-requires" = [
+        { "policy": { "not": [
+            "haproxy_static_rr", "nginx_round_robin", "nginx_least_conn", "block_round_robin"
+        ] } },
+        {
+            "policy": { "not": ["random", "idle_queue", "ewma", "peak_ewma", "first"] },
+            "profile": ["nginx-1.22"]
+        },
+        { "policy": { "not": ["round_robin", "least_connections"] }, "profile": ["haproxy-2.6"] }
+    ]))]
     pub slow_start: Span,
     /// Queueing model of each backend: concurrency, queue discipline and capacity.
     pub station: StationConfig,
@@ -218,6 +243,7 @@ pub struct Client {
     pub retries: u32,
     /// Delay before the first retry, doubled for each later retry. A duration, or a range for
     /// random jitter. Default 25ms..75ms.
+    #[schemars(extend("x-requires" = { "retries": true }))]
     pub backoff: SpanRange,
     /// Delay before the client sends a hedged (duplicate) request; the first response wins. Dean &
     /// Barroso (*The Tail at Scale*, 2013) use the 95th percentile latency. Default: no hedging.

@@ -42,6 +42,7 @@ pub struct Config {
     #[schemars(range(min = 1), extend("x-range" = "1 to the number of servers"))]
     pub accept_quorum: Option<u32>,
     /// Allow non-intersecting quorums, to demonstrate that two values can be chosen. Default false.
+    #[schemars(extend("x-requires" = { "prepare_quorum": true, "accept_quorum": true }))]
     pub unsafe_quorums: bool,
     /// Time that a client waits for a response before it tries the next server. Default 250ms (the
     /// same as Raft).

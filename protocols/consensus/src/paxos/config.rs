@@ -39,6 +39,7 @@ pub struct Config {
     #[schemars(range(min = 1), extend("x-range" = "1 to the number of acceptors"))]
     pub accept_quorum: Option<u32>,
     /// Allow non-intersecting quorums, to demonstrate that two values can be chosen. Default false.
+    #[schemars(extend("x-requires" = { "prepare_quorum": true, "accept_quorum": true }))]
     pub unsafe_quorums: bool,
 }
 
@@ -72,6 +73,14 @@ impl protocol::Config for Config {
                 help: "widen the range to several round trips, or proposers will \
                      often preempt each other"
                     .to_owned(),
+            });
+        }
+        if spread == 0 && self.widest_backoff != Config::default().widest_backoff {
+            remarks.push(Remark {
+                is_error: false,
+                key: "widest_backoff",
+                message: "`widest_backoff` has no effect on a single duration".to_owned(),
+                help: "set `backoff` to a range".to_owned(),
             });
         }
         remarks

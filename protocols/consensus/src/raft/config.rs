@@ -66,6 +66,7 @@ pub struct Config {
     /// Clock drift bound, in either direction, for `reads = "lease"`. A lease lasts the minimum
     /// election timeout divided by (1 + margin) / (1 - margin) (thesis, 6.4.1). 0ppm to 100000ppm.
     /// Default 10000ppm (1%, about 100 times the drift of a quartz clock).
+    #[schemars(extend("x-requires" = { "reads": ["lease"] }))]
     pub lease_margin: Drift,
     /// Time that a client waits for a response before it tries the next server. Should exceed the
     /// commit latency: one round trip and two disk writes. Default 250ms (about one election, so
@@ -85,11 +86,14 @@ pub struct Config {
     /// without a snapshot. 0 or more. Default: half of `snapshot_after` (etcd 3.6 takes a snapshot
     /// every 10000 entries and keeps 5000, `SnapshotCatchUpEntries`).
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("x-requires" = { "snapshot_after": true }))]
     pub snapshot_tail: Option<u32>,
     /// Maximum bytes of snapshot data per message. At least 1. Default 65536.
     #[schemars(range(min = 1))]
+    #[schemars(extend("x-requires" = { "snapshot_after": true }))]
     pub snapshot_chunk: u32,
     /// Membership change algorithm. Default "joint".
+    #[schemars(extend("x-requires" = { "plan": true }))]
     pub membership: MembershipChange,
     /// Number of voters in the initial configuration, starting with `n1`. The other servers stay
     /// empty and idle until a `plan` step adds them. At least 1. Default: all servers.

@@ -61,6 +61,10 @@ settings! {
     /// In milliseconds. A DataNode is dead after twice this time plus ten heartbeat intervals.
     "dfs.namenode.heartbeat.recheck-interval" recheck_ms: u32 = 300_000, 1..=86_400_000;
     /// Milliseconds without a heartbeat after which a DataNode is stale.
+    #[schemars(extend("x-requires" = {
+        "dfs.namenode.avoid.read.stale.datanode": true,
+        "dfs.namenode.avoid.write.stale.datanode": true
+    }))]
     "dfs.namenode.stale.datanode.interval" stale_ms: u32 = 30_000, 1..=86_400_000;
     /// Whether readers try stale DataNodes last.
     "dfs.namenode.avoid.read.stale.datanode" avoid_stale_reads: bool = false;

@@ -31,6 +31,7 @@ pub struct Config {
     /// Minimum retransmission timeout for unacknowledged messages. Must be positive. Default 200ms
     /// (TCP's minimum on Linux).
     #[schemars(transform = limits::period)]
+    #[schemars(extend("x-requires" = { "transport": ["numbered"] }))]
     pub resend: Span,
 }
 

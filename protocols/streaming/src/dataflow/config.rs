@@ -26,6 +26,7 @@ pub struct Config {
     /// Network buffer size, in records. At least 1. Default 1365, or 32 KiB (Flink 2.3,
     /// `taskmanager.memory.segment-size`).
     #[schemars(range(min = 1))]
+    #[schemars(extend("x-requires" = { "buffer_timeout": true }))]
     pub buffer: u32,
     /// Maximum delay before a partly filled buffer is flushed. 0s flushes after every record.
     /// Default 100ms (Flink 2.3, `execution.buffer-timeout`).
@@ -34,6 +35,7 @@ pub struct Config {
     /// backpressured. At least 1. Default 10 (Flink has 2 exclusive buffers per channel and 8
     /// floating buffers).
     #[schemars(range(min = 1))]
+    #[schemars(extend("x-requires" = { "execution": ["streaming"] }))]
     pub credits: u32,
     /// Retransmission timeout for unacknowledged buffers. Default 200ms (TCP's minimum on Linux).
     #[schemars(transform = limits::period)]
@@ -48,6 +50,7 @@ pub struct Config {
     /// lease expires. Default 15s (Flink 2.3,
     /// `high-availability.kubernetes.leader-election.lease-duration`).
     #[schemars(transform = limits::period)]
+    #[schemars(extend("x-requires" = { "/cluster.coordinators": 2 }))]
     pub lease: Span,
     /// Checkpoint interval, mode and limits.
     pub checkpointing: Checkpointing,
@@ -58,6 +61,7 @@ pub struct Config {
     /// Time after which the external system aborts a sink's open transaction. Default 15m
     /// (Kafka 3.9, `transaction.max.timeout.ms`; a broker with this default rejects the 1h that
     /// Flink's sink requests).
+    #[schemars(extend("x-requires" = { "operators": ["transactional"] }))]
     pub transaction_timeout: Span,
     /// Restart strategy after a task failure. Default: `exponential` with checkpointing, otherwise
     /// `never` (Flink 2.3).
@@ -109,28 +113,50 @@ pub struct Checkpointing {
     /// Checkpoint interval. 0s disables checkpointing. Default: disabled, as in Flink.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(transform = limits::period)]
+    #[schemars(extend("x-requires" = {
+        "/dataflow.execution": { "not": ["micro_batch", "batch"] }
+    }))]
     pub interval: Option<Span>,
     /// Consistency guarantee for state after recovery. Default `exactly-once` (Flink 2.3).
     pub mode: Mode,
     /// Enable unaligned checkpoints: barriers overtake in-flight records, which become part of the
     /// checkpoint, so backpressure does not delay it. Requires streaming execution, `exactly-once`
     /// and `max_concurrent = 1`. Default `false` (Flink 2.3).
+    #[schemars(extend("x-requires" = { "interval": true }))]
     pub unaligned: bool,
     /// Time after which an incomplete checkpoint is aborted. Default 10m (Flink 2.3).
+    #[schemars(extend("x-requires" = [
+        { "/dataflow.execution": { "not": ["micro_batch", "batch"] } }, { "interval": true }
+    ]))]
     pub timeout: Span,
     /// Minimum time between the end of one checkpoint and the start of the next. Default 0s
     /// (Flink 2.3).
+    #[schemars(extend("x-requires" = {
+        "interval": true, "/dataflow.execution": ["micro_batch", "batch"]
+    }))]
     pub min_pause: Span,
     /// Maximum concurrent checkpoints. At least 1. Default 1 (Flink 2.3).
     #[schemars(range(min = 1))]
+    #[schemars(extend("x-requires" = {
+        "interval": true, "/dataflow.execution": ["micro_batch", "batch"]
+    }))]
     pub max_concurrent: u32,
     /// Consecutive checkpoint failures to tolerate before the job fails. Default 0 (Flink 2.3).
+    #[schemars(extend("x-requires" = [
+        { "/dataflow.execution": { "not": ["micro_batch", "batch"] } }, { "interval": true }
+    ]))]
     pub tolerable_failures: u32,
     /// Upload only the state that changed since the previous checkpoint. Applies to `sum`
     /// operators; other state is saved in full. Default `false` (Flink 2.3).
+    #[schemars(extend("x-requires" = {
+        "interval": true, "/dataflow.execution": ["micro_batch", "batch"]
+    }))]
     pub incremental: bool,
     /// Duration of a checkpoint's synchronous phase, in which a task pauses to copy its state.
     /// Default 0s, because Flink copies state asynchronously.
+    #[schemars(extend("x-requires" = {
+        "interval": true, "/dataflow.execution": ["micro_batch", "batch"]
+    }))]
     pub copying: Span,
 }
 

@@ -27,6 +27,7 @@ pub struct Operator {
     /// Parallelism after each of the job's `savepoints`, in order. Default: unchanged.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schemars(inner(range(min = 1, max = MAX_PARALLELISM)))]
+    #[schemars(extend("x-requires" = { "/dataflow.savepoints": true }))]
     pub rescale: Vec<u32>,
     /// Number of key groups, which limits a keyed operator's parallelism and stays fixed across
     /// savepoints. 1 to 32768. Default: 1.5 times the initial parallelism, rounded up to a power of
@@ -84,7 +85,7 @@ pub struct Operator {
     pub sink: Option<Sink>,
     /// Expected final output of a `sink` whose sources use `times`. Each row gives a window's end
     /// and the numbers of its records: `"10s: 1 2 3 4"`. The row of a late record starts with its
-    /// event time.
+    /// event time. A global window's row starts with `end`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rows: Option<Vec<String>>,
 }

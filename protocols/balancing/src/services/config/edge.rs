@@ -53,6 +53,7 @@ pub(crate) struct Edge {
     #[schemars(range(max = 1000))]
     pub(crate) retries: u32,
     /// Delay before each retry.
+    #[schemars(extend("x-requires" = { "retries": true }))]
     pub(crate) backoff: Backoff,
     /// Limits retries and hedges to a fraction of the calls. Default: none.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -1,9 +1,8 @@
 //! Warns about settings that have no effect.
 
 use rehearsal_sim::protocol::Remark;
-use rehearsal_sim::time::Span;
 
-use super::{Config, Edge, Graph};
+use super::{Config, Edge, Graph, Service};
 
 /// Whether a setting is ignored, its key, the reason and a hint.
 type Rule = (bool, &'static str, &'static str, &'static str);
@@ -19,8 +18,8 @@ pub(super) fn settings(config: &Config) -> Vec<(String, Remark)> {
         }
     };
     check("client", &edge_rules(graph, &config.client));
-    for (at, (name, service)) in graph.names.iter().zip(&graph.services).enumerate() {
-        check(&format!("graph.{name}"), &service_rules(config, at));
+    for (name, service) in graph.names.iter().zip(&graph.services) {
+        check(&format!("graph.{name}"), &service_rules(service));
         for (index, edge) in service.calls.iter().enumerate() {
             let table = format!("graph.{name}.calls[{index}]");
             check(&table, &edge_rules(graph, edge));
@@ -31,33 +30,38 @@ pub(super) fn settings(config: &Config) -> Vec<(String, Remark)> {
             check(&table, &[(is_ignored, "parallel", "on a first or exclusive call", help)]);
         }
     }
+    found.extend((0..graph.services.len()).filter_map(|at| unread_load_reports(config, at)));
     found
 }
 
-fn service_rules(config: &Config, at: usize) -> [Rule; 2] {
-    let (graph, service) = (&config.graph, &config.graph.services[at]);
-    let mut edges = graph.services.iter().flat_map(|one| &one.calls).chain([&config.client]);
-    let reads_load = |edge: &Edge| edge.balances_by_load() && graph.target(edge) == Some(at);
-    [
-        (
-            service.cores > Some(service.concurrency),
-            "cores",
-            "above `concurrency`",
-            "raise `concurrency`: each worker uses at most one core",
-        ),
-        (
-            service.load_reports.is_some() && !edges.any(reads_load),
-            "load_reports",
-            "on the policies of this service's callers",
-            "call it with a `policy` such as `shortest_queue`",
-        ),
-    ]
+fn service_rules(service: &Service) -> [Rule; 1] {
+    [(
+        service.cores > Some(service.concurrency),
+        "cores",
+        "above `concurrency`",
+        "raise `concurrency`: each worker uses at most one core",
+    )]
 }
 
-fn edge_rules(graph: &Graph, edge: &Edge) -> [Rule; 4] {
+/// Reports that nobody reads still cost messages, so they are not without effect.
+fn unread_load_reports(config: &Config, at: usize) -> Option<(String, Remark)> {
+    let graph = &config.graph;
+    let mut edges = graph.services.iter().flat_map(|one| &one.calls).chain([&config.client]);
+    let reads_load = |edge: &Edge| edge.balances_by_load() && graph.target(edge) == Some(at);
+    (graph.services[at].load_reports.is_some() && !edges.any(reads_load)).then(|| {
+        let remark = Remark {
+            is_error: false,
+            key: "load_reports",
+            message: "`load_reports` only adds traffic: no caller's policy reads them".to_owned(),
+            help: "call it with a `policy` such as `shortest_queue`".to_owned(),
+        };
+        (format!("graph.{}", graph.names[at]), remark)
+    })
+}
+
+fn edge_rules(graph: &Graph, edge: &Edge) -> [Rule; 3] {
     let default = Edge::default();
     let has_one_attempt = edge.retries == 0 && edge.hedge_after.is_none();
-    let sets_backoff = ![Span::ZERO, default.backoff.cap()].contains(&edge.backoff.cap());
     [
         (
             edge.policy != default.policy && graph.calls_store(edge),
@@ -65,7 +69,6 @@ fn edge_rules(graph: &Graph, edge: &Edge) -> [Rule; 4] {
             "on a call to a store",
             "remove it: the key determines the replica",
         ),
-        (sets_backoff && edge.retries == 0, "backoff", "without retries", "set `retries`"),
         (
             has_one_attempt && edge.retry_budget.is_some(),
             "retry_budget",

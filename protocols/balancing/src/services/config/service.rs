@@ -28,6 +28,7 @@ pub(crate) struct Service {
     #[schemars(range(min = 1, max = 1_000_000))]
     pub(crate) cores: Option<u32>,
     /// Keep the worker during `calls`, like a thread-per-request server. Default false.
+    #[schemars(extend("x-requires" = { "calls": true }))]
     pub(crate) blocking: bool,
     /// Processing time, sampled for each attempt. Default 1ms.
     pub(crate) service_time: Demand,
@@ -134,6 +135,7 @@ pub(crate) struct CacheConfig {
     pub(crate) invalidation: Invalidation,
     /// Do not cache a fetched value if the key was invalidated during the fetch, like memcache's
     /// leases. Default false.
+    #[schemars(extend("x-requires" = { "invalidation": ["local", "broadcast"] }))]
     pub(crate) leases: bool,
 }
 
