@@ -3,5 +3,8 @@
 
 mod cases;
 mod expectations;
+mod figures;
 mod generic;
+mod settings;
 mod support;
+mod witness;

@@ -58,14 +58,16 @@ pub(crate) struct MeasuredResult {
     pub(crate) verdict: Judgement,
     pub(crate) operations: OperationCounts,
     pub(crate) latency: Latency,
-    /// The counters of the engine and the protocol, which include the key figures.
+    /// The counters of the engine and the protocol, with the key figures that the run evaluated.
     pub(crate) counters: BTreeMap<String, i64>,
 }
 
 impl MeasuredResult {
     pub(crate) fn of(record: &Record) -> MeasuredResult {
         let head = &record.head;
-        let counters = head.counters().filter(|(name, _)| !EVENT_COUNTS.contains(name));
+        let counters = head.counters().filter(|(name, _)| {
+            !EVENT_COUNTS.contains(name) && head.evaluated_metric(name).is_some()
+        });
         MeasuredResult {
             verdict: head.verdict,
             operations: head.operations,

@@ -1,0 +1,105 @@
+//! Witness files. Each line is `SUBJECT KIND: DETAIL`, and lines that start with `#` are comments.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use rayon::prelude::*;
+use rehearsal::scenarios::{Loaded, Report};
+
+use crate::support;
+
+/// The kind of line whose detail is the reason why the subject has no witness.
+pub(crate) const EXCEPTION: &str = "exception";
+
+/// A scenario with overrides, written as `NAME | KEY=VALUE | ...`. See [`support::load`].
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Case {
+    pub(crate) scenario: String,
+    pub(crate) set: Vec<String>,
+}
+
+impl Case {
+    pub(crate) fn parse(text: &str) -> Case {
+        let mut parts = text.split(" | ").map(str::to_owned);
+        Case { scenario: parts.next().unwrap_or_default(), set: parts.collect() }
+    }
+
+    pub(crate) fn with(&self, set: &str) -> Case {
+        let mut case = self.clone();
+        case.set.push(set.to_owned());
+        case
+    }
+
+    pub(crate) fn load(&self) -> Result<Loaded, Report> {
+        support::load(&self.scenario, &self.set)
+    }
+}
+
+impl fmt::Display for Case {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.scenario)?;
+        self.set.iter().try_for_each(|set| write!(f, " | {set}"))
+    }
+}
+
+pub(crate) struct WitnessFile {
+    path: PathBuf,
+    comments: String,
+    /// The detail of each subject and kind.
+    pub(crate) lines: BTreeMap<(String, String), String>,
+}
+
+impl WitnessFile {
+    /// Reads a file in `tests/guards`.
+    pub(crate) fn read(name: &str) -> WitnessFile {
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/guards").join(name);
+        let text = fs::read_to_string(&path).unwrap();
+        let mut file = WitnessFile { path, comments: String::new(), lines: BTreeMap::new() };
+        for line in text.lines().filter(|line| !line.is_empty()) {
+            if line.starts_with('#') {
+                file.comments.extend([line, "\n"]);
+                continue;
+            }
+            let parts = line.split_once(": ").and_then(|(head, detail)| {
+                head.split_once(' ').map(|(subject, kind)| (subject, kind, detail))
+            });
+            let (subject, kind, detail) = parts.unwrap_or_else(|| panic!("{name}: `{line}`"));
+            let old = file.lines.insert((subject.into(), kind.into()), detail.into());
+            assert!(old.is_none(), "{name} has two `{subject} {kind}` lines");
+        }
+        file
+    }
+
+    pub(crate) fn write(&self) {
+        let lines = self.lines.iter();
+        let lines = lines.map(|((subject, kind), detail)| format!("{subject} {kind}: {detail}\n"));
+        fs::write(&self.path, format!("{}\n{}", self.comments, lines.collect::<String>())).unwrap();
+    }
+
+    pub(crate) fn get(&self, subject: &str, kind: &str) -> Option<&String> {
+        self.lines.get(&(subject.to_owned(), kind.to_owned()))
+    }
+
+    /// Asserts that exactly one line of `kinds` exists for each subject, and none for any other.
+    pub(crate) fn assert_covers(&self, subjects: &[String], kinds: &[&str], hint: &str) {
+        let count = |subject| kinds.iter().filter(|kind| self.get(subject, kind).is_some()).count();
+        let missing: Vec<_> = subjects.iter().filter(|subject| count(subject) != 1).collect();
+        assert!(missing.is_empty(), "each needs one line of {kinds:?}: {missing:#?}\n{hint}");
+        let stale: Vec<_> = self.lines.keys().filter(|(one, _)| !subjects.contains(one)).collect();
+        assert!(stale.is_empty(), "remove from {}: {stale:#?}", self.path.display());
+    }
+
+    /// Asserts that `check` accepts the subject, kind and detail of every line but the exceptions.
+    pub(crate) fn replay(&self, check: impl Fn(&str, &str, &str) -> Result<(), String> + Sync) {
+        let lines: Vec<_> = self.lines.iter().filter(|((_, kind), _)| kind != EXCEPTION).collect();
+        let failure = |((subject, kind), detail): (&(String, String), &String)| {
+            let error = check(subject, kind, detail).err()?;
+            Some(format!("{subject} {kind}: {detail}\n    {error}"))
+        };
+        let pool = rayon::ThreadPoolBuilder::new().stack_size(64 << 20).build().unwrap();
+        let failures: Vec<_> = pool.install(|| lines.into_par_iter().filter_map(failure).collect());
+        assert!(failures.is_empty(), "in {}:\n{}", self.path.display(), failures.join("\n"));
+    }
+}
