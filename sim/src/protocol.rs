@@ -194,6 +194,7 @@ impl RoleInfo {
 /// | `extend("x-shortest" = "1us")` | rejects a shorter duration other than zero |
 /// | `extend("x-node" = true)` | rejects a string that names no node |
 /// | `extend("x-properties" = "log.dirs ssl.*")` | on a struct: loads `.properties` files, and ignores the listed settings with a warning |
+/// | `extend("x-requires" = { "policy": ["ewma"] })` | warns if the key is set and its sibling has none of these values; `true` stands for any value but false, zero or empty |
 /// | `extend("x-per-node" = true)` | warns if a count or a list exceeds the nodes of the first role |
 pub trait Config:
     Serialize + DeserializeOwned + JsonSchema + Default + Clone + Debug + Send + Sync + 'static
