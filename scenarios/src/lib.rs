@@ -17,6 +17,7 @@
 
 mod aliases;
 mod amounts;
+mod conditional;
 mod diagnose;
 #[doc(hidden)]
 pub mod exercise;
@@ -56,6 +57,8 @@ pub use load::{
     Loaded, Request, Variants, load, load_all, load_all_text, load_edited, load_snapshot, load_text,
 };
 pub use matrix::{Axis, MOST_POINTS, Point, Setting};
+#[doc(hidden)]
+pub use properties::Redactor;
 pub use reference::reference;
 pub use report::{Finding, Place, Report, Severity};
 pub use schema::schema;

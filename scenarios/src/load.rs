@@ -10,12 +10,13 @@ use rehearsal_sim::simulation::Digest;
 use serde_json::Value;
 
 use crate::aliases;
+use crate::conditional;
 use crate::diagnose;
 use crate::files::{self, Found, Origin};
 use crate::language::TheoryTable;
 use crate::matrix::{self, Axis, Matrix, Point};
 use crate::overrides;
-use crate::properties::Expander;
+use crate::properties::{Expander, Redactor};
 use crate::read::Desk;
 use crate::recorded;
 use crate::report::{Finding, Report, Severity};
@@ -61,7 +62,7 @@ pub struct Loaded {
     pub remarks: Report,
     /// `<topic>/<name>`. For a file, these are its folder name and file stem.
     pub name: String,
-    /// The scenario's source text, without base files or overrides.
+    /// The scenario's source text, without base files, overrides or the values of unmodelled settings.
     pub text: String,
     /// A hash of the scenario's name, source text, base files and overrides, as 16 hexadecimal
     /// digits. It is the same on every machine and identifies the scenario in stored results.
@@ -120,7 +121,7 @@ pub fn load(request: &Request<'_>, catalog: &[Entry]) -> Result<Loaded, Report> 
 /// # Errors
 /// See [`load`].
 pub fn load_text(text: &[u8], request: &Request<'_>, catalog: &[Entry]) -> Result<Loaded, Report> {
-    Draft::read(in_memory(text, request), request)?.one(catalog)
+    Draft::read(in_memory(text, request), request, catalog)?.one(catalog)
 }
 
 /// Loads every point of a scenario's matrix, or only the requested one. A scenario without a matrix
@@ -141,7 +142,7 @@ pub fn load_all_text(
     request: &Request<'_>,
     catalog: &[Entry],
 ) -> Result<Variants, Report> {
-    Draft::read(in_memory(text, request), request)?.all(catalog)
+    Draft::read(in_memory(text, request), request, catalog)?.all(catalog)
 }
 
 impl Variants {
@@ -172,7 +173,7 @@ pub fn load_snapshot(
     catalog: &[Entry],
 ) -> Result<Variants, Report> {
     match files::in_snapshot(request.source.into(), &Arc::new(snapshot)) {
-        Some(found) => Draft::read(found, request)?.all(catalog),
+        Some(found) => Draft::read(found, request, catalog)?.all(catalog),
         // A bundled scenario has no path.
         None => load_all(request, catalog),
     }
@@ -187,14 +188,14 @@ pub fn load_edited(
     catalog: &[Entry],
 ) -> Result<Variants, Report> {
     let origin = Origin::Bundled(request.source.to_owned());
-    Draft::read(Found { origin, ..in_memory(text, request) }, request)?.all(catalog)
+    Draft::read(Found { origin, ..in_memory(text, request) }, request, catalog)?.all(catalog)
 }
 
 fn open(request: &Request<'_>, catalog: &[Entry]) -> Result<Draft, Report> {
     let by_alias =
         |error| aliases::scenario(request.source, catalog).map(files::built_in).ok_or(error);
     match files::open(request.source).or_else(by_alias) {
-        Ok(found) => Draft::read(found, request),
+        Ok(found) => Draft::read(found, request, catalog),
         Err(finding) => Err(Report::new(Sources::default(), vec![finding])),
     }
 }
@@ -221,15 +222,28 @@ struct Draft {
     scenario: String,
     text: String,
     fingerprint: Digest,
+    /// The messages of the warnings that are shown only if they hold at every point.
+    conditional: Vec<String>,
 }
 
 impl Draft {
-    fn read(found: Found, request: &Request<'_>) -> Result<Draft, Report> {
+    fn read(found: Found, request: &Request<'_>, catalog: &[Entry]) -> Result<Draft, Report> {
+        let mut redactor = Redactor::new(catalog);
+        let set: Vec<_> = request.set.iter().map(|text| redactor.setting(text)).collect();
+        let matrix: Vec<_> = request.matrix.iter().map(|text| redactor.axis(text)).collect();
+        Draft::merge(found, &Request { set: &set, matrix: &matrix, ..*request }, &mut redactor)
+    }
+
+    fn merge(
+        found: Found,
+        request: &Request<'_>,
+        redactor: &mut Redactor<'_>,
+    ) -> Result<Draft, Report> {
         let mut sources = Sources::default();
         let mut findings = Vec::new();
         let (origin, name) = (found.origin.clone(), found.origin.name());
         let mut texts = Vec::new();
-        let tree = gather(&mut sources, found, &mut texts, &mut findings);
+        let tree = gather(&mut sources, found, &mut texts, redactor, &mut findings);
         let text = sources.0[0].original().to_owned();
         let Some(mut tree) = tree else { return Err(Report::new(sources, findings)) };
         if resolve::is_empty(&tree) {
@@ -285,6 +299,7 @@ impl Draft {
             scenario,
             text,
             fingerprint,
+            conditional: Vec::new(),
         })
     }
 
@@ -320,7 +335,8 @@ impl Draft {
         let theory = theory(&mut desk);
         pool.take(desk.findings);
         let errors = pool.errors;
-        let remarks = Report::new(self.sources, pool.findings(self.matrix.as_ref()));
+        let remarks =
+            Report::new(self.sources, pool.findings(self.matrix.as_ref(), &self.conditional));
         if errors > 0 {
             return Err(remarks);
         }
@@ -330,6 +346,24 @@ impl Draft {
             only.remarks = remarks.clone();
         }
         Ok(Variants { title: title.unwrap_or(self.scenario), axes, points, theory, remarks })
+    }
+
+    fn filter_conditional(
+        &mut self,
+        findings: &mut Vec<Finding>,
+        plan: &Plan,
+        entry: &Entry,
+        is_random: bool,
+    ) {
+        self.conditional.extend(conditional::filter(findings, plan, entry, is_random));
+        if self.point.is_some() {
+            // A setting in a file may matter at a point that was not requested.
+            let is_flag = |site: &Site| self.sources.0[site.source].name == overrides::SOURCE;
+            findings.retain(|finding| {
+                finding.site().is_some_and(is_flag)
+                    || self.conditional.iter().all(|message| message != finding.message())
+            });
+        }
     }
 
     /// One point of the matrix, or the scenario where it has none; nothing when it is wrong.
@@ -367,6 +401,9 @@ impl Draft {
             desk.findings.retain(|finding| finding.message() != diagnose::UNMATCHED_WHERE);
         }
         findings.append(&mut desk.findings);
+        if let Some((plan, entry)) = &resolved {
+            self.filter_conditional(&mut findings, plan, entry, is_generated || swarm.is_some());
+        }
         table_form::explain(&mut findings, &tree, catalog);
         let is_error = |finding: &Finding| finding.severity() == Severity::Error;
         let has_errors = findings.iter().any(is_error);
@@ -445,22 +482,24 @@ impl Pool {
     /// The findings, in the order in which they were made: errors alone where there are any. A table
     /// that is unused in one point is used in another, so notes are those of every point. What is
     /// wrong in some points, and not with a value of an axis, comes with the first of them.
-    fn findings(self, matrix: Option<&Matrix>) -> Vec<Finding> {
+    fn findings(self, matrix: Option<&Matrix>, conditional: &[String]) -> Vec<Finding> {
         let (errors, all) = (self.errors, self.points.len());
         let mut kept = Vec::new();
         for finding in self.found {
             let (points, place) = self.known[&finding];
+            let elsewhere = |matrix: &&Matrix| {
+                points < all && !finding.site().is_some_and(|site| matrix.covers(site))
+            };
+            let is_contradicted = matrix.filter(elsewhere).is_some()
+                && conditional.iter().any(|message| message == finding.message());
             let is_told = match finding.severity() {
                 Severity::Error => true,
-                Severity::Warning => errors == 0,
+                Severity::Warning => errors == 0 && !is_contradicted,
                 Severity::Note => errors == 0 && (place == 0 || points >= all),
             };
             if !is_told {
                 continue;
             }
-            let elsewhere = |matrix: &&Matrix| {
-                points < all && !finding.site().is_some_and(|site| matrix.covers(site))
-            };
             let first = place.checked_sub(1).and_then(|place| self.points.get(place));
             kept.push(match matrix.filter(elsewhere).zip(first) {
                 Some((matrix, first)) => diagnose::at_point(finding, &matrix.point(*first), points),
@@ -494,14 +533,19 @@ fn gather(
     sources: &mut Sources,
     found: Found,
     above: &mut Vec<(usize, Origin)>,
+    redactor: &mut Redactor<'_>,
     findings: &mut Vec<Finding>,
 ) -> Option<Tree> {
     let Found { origin, shown, bytes } = found;
     let source = match text::decode(bytes.clone()) {
-        Ok(text) => sources.add_file(shown, text, &bytes),
+        Ok(text) => match redactor.document(&text) {
+            redacted if redacted == text => sources.add_file(shown, text, &bytes),
+            redacted => sources.add(shown, redacted),
+        },
         Err(error) => {
-            let valid = bytes.utf8_chunks().next().map_or(0, |chunk| chunk.valid().len());
-            let source = sources.add(shown, String::from_utf8_lossy(&bytes));
+            let text = redactor.document(&String::from_utf8_lossy(&bytes));
+            let valid = text.find(char::REPLACEMENT_CHARACTER).unwrap_or(0);
+            let source = sources.add(shown, text);
             findings.push(diagnose::bad_encoding(Site::new(source, valid..valid), &error));
             return None;
         }
@@ -527,7 +571,7 @@ fn gather(
             return None;
         }
     };
-    let mut merged = gather(sources, found, above, findings)?;
+    let mut merged = gather(sources, found, above, redactor, findings)?;
     merged.overlay(tree);
     Some(merged)
 }

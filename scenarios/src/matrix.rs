@@ -1,6 +1,6 @@
 //! The matrix of a scenario: settings with a list of values each, and the points they span.
 
-mod range;
+pub(crate) mod range;
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -200,7 +200,7 @@ fn flagged(sources: &mut Sources, text: &str, findings: &mut Vec<Finding>) -> Op
 
 /// Where the values of a list lie that is cut at its commas; those within brackets, braces and
 /// quotes do not cut.
-fn pieces(text: &str) -> Vec<(usize, usize)> {
+pub(crate) fn pieces(text: &str) -> Vec<(usize, usize)> {
     let (mut pieces, mut from, mut depth) = (Vec::new(), 0, 0_usize);
     let mut quote = None;
     let mut letters = text.char_indices();

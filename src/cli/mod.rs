@@ -24,6 +24,7 @@ mod options;
 mod overwrite;
 mod print;
 mod progress;
+mod redact;
 mod replay;
 mod report;
 mod results;
@@ -165,7 +166,7 @@ fn execute(catalog: &[Entry], args: Vec<OsString>, before_run: BeforeRun) -> Exi
     if let Some(called) = args.first() {
         options::remember_program(called);
     }
-    let matches = match Cli::command().try_get_matches_from(args) {
+    let matches = match Cli::command().try_get_matches_from(redact::arguments(args, catalog)) {
         Ok(matches) => matches,
         Err(error) => {
             let failed = error.use_stderr();

@@ -41,6 +41,7 @@ mod replay;
 mod report;
 mod results;
 mod search;
+mod secrets;
 mod shards;
 mod shells;
 mod shrink;

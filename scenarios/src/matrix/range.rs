@@ -11,7 +11,7 @@ const ONE: i128 = 1_000_000_000_000_000;
 
 /// The values of a range, including both ends. `None` if the text is a single value, such as the
 /// distribution `1ms..5ms`.
-pub(super) fn expand(text: &str) -> Option<Result<Vec<String>, String>> {
+pub(crate) fn expand(text: &str) -> Option<Result<Vec<String>, String>> {
     let (start, rest) = text.split_once("..")?;
     let rest = rest.strip_prefix('=').unwrap_or(rest);
     let (end, step) = rest.split_once(':').map_or((rest, None), |(end, step)| (end, Some(step)));

@@ -4,6 +4,7 @@
 //! `.properties` files. Those often hold passwords, so only the values of modelled settings are kept.
 
 mod file;
+mod redact;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,6 +13,7 @@ use rehearsal_sim::simulation::Digest;
 use serde_json::{Value, json};
 
 use self::file::Property;
+pub use self::redact::Redactor;
 use crate::files::{self, Origin};
 use crate::report::Finding;
 use crate::schema::alternatives;

@@ -1,0 +1,206 @@
+//! Replaces the values of settings that are not modelled with placeholders, because they can be
+//! passwords. This happens before any other code reads a text, so no output can contain them.
+
+use std::ops::Range;
+
+use rehearsal_core::sort::CompactSort;
+use rehearsal_sim::catalog::Entry;
+use serde_json::Value;
+use toml::Spanned;
+use toml::de::{DeTable, DeValue};
+
+use super::{FILES, KEYWORD, field, is_unmodelled};
+use crate::matrix;
+use crate::schema::{alternatives, of_config};
+
+const PLACEHOLDER: &str = "hidden-";
+
+/// Redacts the texts of one command. Equal values get equal placeholders, so a matrix keeps its
+/// points. Not a stable API.
+pub struct Redactor<'a> {
+    catalog: &'a [Entry],
+    values: Vec<String>,
+}
+
+impl std::fmt::Debug for Redactor<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Redactor").finish_non_exhaustive()
+    }
+}
+
+impl<'a> Redactor<'a> {
+    /// Creates a redactor for the settings of these protocols.
+    pub fn new(catalog: &'a [Entry]) -> Self {
+        Redactor { catalog, values: Vec::new() }
+    }
+
+    /// Redacts `KEY=VALUE`, the argument of `--set`.
+    pub fn setting(&mut self, text: &str) -> String {
+        let Some((key, value)) = text.split_once('=') else { return text.to_owned() };
+        format!("{key}={}", self.value(&path_of(key), value))
+    }
+
+    /// Redacts `KEY=A,B`, the argument of `--matrix`.
+    pub fn axis(&mut self, text: &str) -> String {
+        let Some((key, list)) = text.split_once('=') else { return text.to_owned() };
+        let (path, mut values) = (path_of(key), Vec::new());
+        for (from, to) in matrix::pieces(list) {
+            let value = &list[from..to];
+            match matrix::range::expand(value.trim()) {
+                Some(Ok(range)) if self.is_hidden(&path) => {
+                    values.extend(range.iter().map(|value| self.placeholder(value)));
+                }
+                _ => values.push(self.value(&path, value)),
+            }
+        }
+        format!("{key}={}", values.join(","))
+    }
+
+    /// Redacts `KEY=FROM..TO` or `KEY=A,B`, the argument of `--vary`. A range becomes its two ends.
+    pub fn range(&mut self, text: &str) -> String {
+        match text.split_once('=') {
+            Some((key, values)) if self.is_hidden(&path_of(key)) => {
+                self.axis(&format!("{key}={}", values.replacen("..", ",", 1)))
+            }
+            _ => self.axis(text),
+        }
+    }
+
+    /// Redacts a scenario, even one with syntax errors, and keeps its line numbers.
+    pub(crate) fn document(&mut self, text: &str) -> String {
+        let (table, errors) = DeTable::parse_recoverable(text);
+        let mut spans = Vec::new();
+        self.visit_table(table.get_ref(), &mut Vec::new(), &mut spans);
+        self.replace(text, spans, &errors)
+    }
+
+    fn value(&mut self, path: &[String], text: &str) -> String {
+        let text_of_value = text.trim();
+        if text_of_value.starts_with(['{', '[']) {
+            let (value, errors) = DeValue::parse_recoverable(text_of_value);
+            if errors.is_empty() || !self.is_hidden(path) {
+                let mut spans = Vec::new();
+                self.visit(&value, &mut path.to_vec(), &mut spans);
+                let is_unchanged = spans.is_empty();
+                let redacted = self.replace(text_of_value, spans, &errors);
+                return if is_unchanged { text.to_owned() } else { redacted };
+            }
+        }
+        match !text_of_value.is_empty() && self.is_hidden(path) {
+            true => self.placeholder(text_of_value),
+            false => text.to_owned(),
+        }
+    }
+
+    fn visit_table(
+        &self,
+        table: &DeTable<'_>,
+        path: &mut Vec<String>,
+        spans: &mut Vec<Range<usize>>,
+    ) {
+        let depth = path.len();
+        for (key, value) in table {
+            path.extend(path_of(key.get_ref()));
+            if depth > 0 || self.may_hold_settings(&path[0]) {
+                self.visit(value, path, spans);
+            }
+            path.truncate(depth);
+        }
+    }
+
+    fn visit(
+        &self,
+        value: &Spanned<DeValue<'_>>,
+        path: &mut Vec<String>,
+        spans: &mut Vec<Range<usize>>,
+    ) {
+        match value.get_ref() {
+            DeValue::Table(table) => self.visit_table(table, path, spans),
+            DeValue::Array(items) => items.iter().for_each(|item| self.visit(item, path, spans)),
+            _ => spans.extend(self.is_hidden(path).then(|| value.span())),
+        }
+    }
+
+    fn replace(
+        &mut self,
+        text: &str,
+        mut spans: Vec<Range<usize>>,
+        errors: &[toml::de::Error],
+    ) -> String {
+        spans.compact_sort_by_key(|span| span.start);
+        let (mut redacted, mut copied) = (String::new(), 0);
+        for Range { start, mut end } in spans {
+            if start < copied || start == end {
+                continue;
+            }
+            // After a syntax error, the value may extend to the end of its line.
+            let line_end = text[end..].find('\n').map_or(text.len(), |length| end + length);
+            let mut starts = errors.iter().filter_map(toml::de::Error::span).map(|span| span.start);
+            if starts.any(|at| (start..=line_end).contains(&at)) {
+                end = line_end;
+            }
+            let (value, name) = (&text[start..end], self.placeholder(&text[start..end]));
+            redacted += &text[copied..start];
+            redacted += &match value.matches('\n').count() {
+                0 => format!("\"{name}\""),
+                lines => format!("\"\"\"{name}\\{}\"\"\"", "\n".repeat(lines)),
+            };
+            copied = end;
+        }
+        redacted + &text[copied..]
+    }
+
+    fn placeholder(&mut self, value: &str) -> String {
+        let value = value.trim_matches(['"', '\'', '\\', '\n']);
+        if value.strip_prefix(PLACEHOLDER).is_some_and(|number| number.parse::<u16>().is_ok()) {
+            return value.to_owned();
+        }
+        let index = self.values.iter().position(|known| known == value).unwrap_or_else(|| {
+            self.values.push(value.to_owned());
+            self.values.len() - 1
+        });
+        format!("{PLACEHOLDER}{}", index + 1)
+    }
+
+    fn may_hold_settings(&self, top_level_key: &str) -> bool {
+        ["matrix", "node", "expect"].contains(&top_level_key)
+            || Entry::find(self.catalog, top_level_key).is_some()
+    }
+
+    fn is_hidden(&self, path: &[String]) -> bool {
+        match path {
+            [first, rest @ ..] if first == "matrix" => self.is_hidden(rest),
+            [first, _, rest @ ..] if first == "node" => self.is_hidden(rest),
+            [first, key, rest @ ..] if first == "expect" => key == "where" && self.is_hidden(rest),
+            [protocol, rest @ ..] => Entry::find(self.catalog, protocol).is_some_and(|entry| {
+                let root = of_config(entry);
+                is_hidden_in(&root, &root, rest)
+            }),
+            [] => false,
+        }
+    }
+}
+
+/// The parts of a dotted key, without list indexes and quotes.
+fn path_of(key: &str) -> Vec<String> {
+    let name = |part: &str| {
+        part.split('[').next().unwrap_or_default().trim_matches([' ', '"', '\'']).to_owned()
+    };
+    key.split('.').map(name).collect()
+}
+
+fn is_hidden_in(root: &Value, schema: &Value, path: &[String]) -> bool {
+    let Some((key, rest)) = path.split_first() else { return false };
+    alternatives(root, schema).into_iter().any(|schema| {
+        if schema[KEYWORD].is_string() {
+            let is_modelled = |length: usize| field(&path[..length].join("."), schema).is_some();
+            // A modelled setting can have a table as its value.
+            return key != FILES
+                && !is_modelled(path.len())
+                && (is_unmodelled(&path.join("."), schema) || !(1..path.len()).any(is_modelled));
+        }
+        let inner = schema["properties"].get(key).or(schema.get("additionalProperties"));
+        inner.is_some_and(|inner| is_hidden_in(root, inner, rest))
+            || schema.get("items").is_some_and(|items| is_hidden_in(root, items, path))
+    })
+}

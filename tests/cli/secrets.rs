@@ -1,0 +1,127 @@
+//! The values of unmodelled settings appear in no output, wherever they were written.
+
+use std::io::Read;
+
+use crate::support::Place;
+
+const SECRET: &str = "hunter2";
+
+/// Fails quickly, so that `sweep`, `shrink` and `explore` write counterexamples.
+const BASE: &str = "\
+protocol = 'kafka'
+duration = '1s'
+cluster.controllers = 1
+workload.rate = '20/s'
+expect = [{ metric.records_sent = { max = 0 } }]
+kafka.broker.ssl.key.password = 'hunter2-base'
+";
+
+const SCENARIO: &str = r#"
+extends = "base.toml"
+node.producer1.kafka.producer.ssl.key.password = "hunter2-node"
+
+[kafka]
+topic = [{ confluent.token = "hunter2-topic" }]
+consumer.properties = "client.properties"
+source = { abort_every = 2 }
+producer = { "ssl.key.password" = "hunter2-inline", transaction.timeout.ms = 5 }
+broker.sasl.jaas.config = """
+hunter2-long
+"""
+"#;
+
+const MATRIX: &str = r#"
+extends = "a.toml"
+matrix."kafka.consumer.sasl.password" = ["hunter2-a", "hunter2-b"]
+"#;
+
+fn place() -> Place {
+    let place = Place::new();
+    place.write("in/base.toml", BASE);
+    place.write("in/a.toml", SCENARIO);
+    place.write("in/matrix.toml", MATRIX);
+    place.write("in/swarm.toml", "extends = 'a.toml'\nheal = '500ms'\n[swarm]\nsizes = [3]");
+    place.write("in/client.properties", "ssl.key.password=hunter2-file\n");
+    place
+}
+
+/// The names and contents of all files but the inputs.
+fn stored(place: &Place) -> Vec<(String, String)> {
+    let names = place.tree("").into_iter().filter(|name| !name.starts_with("in/"));
+    let read = |name: String| {
+        let mut bytes = std::fs::read(place.path(name.split(" -> ").next()?)).ok()?;
+        if name.ends_with(".gz") {
+            let packed = std::mem::take(&mut bytes);
+            flate2::read::GzDecoder::new(&packed[..]).read_to_end(&mut bytes).unwrap();
+        }
+        Some((name, String::from_utf8_lossy(&bytes).into_owned()))
+    };
+    names.filter_map(read).collect()
+}
+
+#[test]
+fn no_subcommand_prints_or_stores_a_secret() {
+    let place = place();
+    let set = "--set kafka.producer.sasl.password=hunter2-set \
+        --set=node.n1.kafka.broker={ssl.keystore.password=\"hunter2-table\"}";
+    for command in [
+        "run in/a.toml",
+        "run in/a.toml --json",
+        "run in/matrix.toml --seeds 0..2",
+        "run in/a.toml --matrix kafka.consumer.ssl.key.password=hunter2-x,hunter2-y --point 2",
+        "sweep in/matrix.toml --seeds 0..1 --junit junit.xml --no-shrink",
+        "sweep in/swarm.toml --seeds 0..1",
+        "sweep in/a.toml --seeds 0..2 --shard 1/1 --out shards --no-shrink",
+        "compare in/a.toml --seeds 0..2 --set-a kafka.broker.ssl.a=hunter2-x --set-b kafka.broker.ssl.a=hunter2-y",
+        "search in/a.toml --seeds 0..1 --vary kafka.broker.ssl.a=hunter2-x,hunter2-y --until metric.records_sent<0",
+        "shrink in/a.toml --out small.toml",
+        "explore in/swarm.toml --runs 2",
+        "trace in/a.toml --format chrome --out trace.json",
+    ] {
+        let said =
+            place.run_line(&format!("{command} {}", set.replace('{', "'{").replace('}', "}'")));
+        assert!(matches!(said.code, Some(0 | 1 | 3)), "{command}: {said:?}");
+        assert!(said.err.contains("not modelled"), "{command}: {said:?}");
+        assert!(!format!("{said:?}").contains(SECRET), "{command}: {said:?}");
+    }
+    let merged = place.run_line("merge shards --no-shrink").exits(1);
+    assert!(!format!("{merged:?}").contains(SECRET), "{merged:?}");
+    let files = stored(&place);
+    for expected in ["report.html", "record.json.gz", "sweep.json", "shard.json", "junit.xml"] {
+        assert!(files.iter().any(|(name, _)| name.ends_with(expected)), "{expected}");
+    }
+    for (name, text) in files {
+        assert!(!name.contains(SECRET) && !text.contains(SECRET), "{name}");
+    }
+}
+
+#[test]
+fn errors_do_not_quote_a_secret() {
+    let place = place();
+    let header = "protocol = 'kafka'\nduration = '1s'\n";
+    for (table, flag) in [
+        ("kafka.producer = { ssl.key.password = 'hunter2', acks = 7 }", "seed=1"),
+        ("kafka.producer.vendor.token = 'hunter2'", "seed=1"),
+        ("kafka.producer.ssl.key.password = an unquoted hunter2\nduration = '2s'", "seed=1"),
+        ("kafka.producer.ssl.key.password = \"hunter2\nnodes = 1", "seed=1"),
+        ("expect = [{ progress = true, where.'kafka.broker.ssl.a' = 'hunter2' }]", "seed=1"),
+        ("", "kafka.producer.ssl_key_password=hunter2"),
+        ("", "kafka.producer={ ssl.key.password = 'hunter2', acks = 7 }"),
+        ("", "pipeline.streams={ ssl.key.password = 'hunter2', suppress = }"),
+    ] {
+        place.write("wrong.toml", format!("{header}{table}"));
+        let said = place.run(&["run", "wrong.toml", "--set", flag]).exits(2);
+        assert!(!said.err.contains(SECRET), "{}", said.err);
+    }
+}
+
+#[test]
+fn modelled_values_stay_visible_and_the_command_reproduces_the_run() {
+    let place = place();
+    let line = "run in/a.toml --json --set kafka.producer.acks=1 --set kafka.producer.client.id=";
+    let [secret, hidden] = ["hunter2", "hidden-1"].map(|id| place.run_line(&format!("{line}{id}")));
+    assert_eq!(secret.json()["digest"], hidden.json()["digest"]);
+    let files = stored(&place);
+    let command = "--set kafka.producer.acks=1 --set kafka.producer.client.id=hidden-1";
+    assert!(files.iter().any(|(_, text)| text.contains(command)));
+}
