@@ -4,6 +4,7 @@ use rehearsal_sim::assessment::{Assessment, JobStatus};
 use rehearsal_sim::time::Span;
 
 use super::graph::{Action, Graph};
+use super::restarts::warn_of_restart_loop;
 use super::tells::Certain;
 use super::{Config, Mode};
 
@@ -41,6 +42,7 @@ pub(super) fn assess(config: &Config, run: &mut Assessment) {
     if run.metric("latency_p99_ns") == 0 {
         run.unchecked(&["latency_p50_ns", "latency_p99_ns"], "no latency was measured");
     }
+    warn_of_restart_loop(run);
     run.scheduled("savepoints", config.savepoints.iter().copied());
     run.warn_of("late_records", late_warning(graph));
     run.warn_of("results_missing", "results missing");

@@ -47,6 +47,8 @@ pub struct Coordinator {
     /// The first checkpoint that was begun after that: it has everything in it.
     last: Option<u64>,
     restarts: Restarts,
+    /// The restarts of each region since the last complete checkpoint.
+    restarted: SortedMap<usize, i64>,
     /// Up to where sources have read that wait for each other.
     reached: SortedMap<usize, EventTime>,
     /// The number of its lease, where it is not the only coordinator.
@@ -84,6 +86,10 @@ impl Coordinator {
             fx.append(Kept::Begun(salt));
             salt
         });
+        // A checkpoint's number includes the incarnation that completed it.
+        let checkpointed_in = known.complete.map_or(0, |(checkpoint, _)| checkpoint >> 32);
+        let restarts = fx.incarnation().saturating_sub(checkpointed_in);
+        fx.gauge("consecutive_restarts", restarts.cast_signed());
         Coordinator::begin(known, fx.incarnation(), None, fx)
     }
 
@@ -116,6 +122,7 @@ impl Coordinator {
             ended: SortedMap::new(),
             last: None,
             restarts: Restarts::new(fx.now()),
+            restarted: SortedMap::new(),
             reached: SortedMap::new(),
             lease,
             writing: None,
@@ -353,6 +360,11 @@ impl Coordinator {
                 let workers: SortedSet<NodeId> = workers_of(graph, of).collect();
                 workers.iter().for_each(|worker| fx.send(*worker, Message::Cancel(of.attempt)));
             }
+            if after.is_some() && self.regions[region].deployment().is_some() {
+                let restarts = self.restarted.entry(region).or_default();
+                *restarts += 1;
+                fx.gauge("consecutive_restarts", *restarts);
+            }
             self.regions[region] = Region::Backing;
             self.ended.retain(|task, _| graph.tasks[*task].region != region);
         }
@@ -479,6 +491,7 @@ impl Coordinator {
         let tasks = self.graph(fx).tasks.len();
         fx.note_synced(Event::Complete { checkpoint, exactly, tasks });
         fx.count("checkpoints", 1);
+        self.restarted.clear();
         fx.gauge("checkpoint_ms", (took.0 / 1_000_000).cast_signed());
         for worker in fx.all(Role::Worker) {
             fx.send_synced(worker, Message::Complete(cut.clone()));

@@ -324,6 +324,7 @@ impl Protocol for Dataflow {
     const METRICS: &'static [&'static str] = &[
         "attempts",
         "failures",
+        "consecutive_restarts_max",
         "jobs_failed",
         "jobs_finished",
         "jobs_judged",

@@ -1,8 +1,20 @@
 //! Whether, and after how long, a job starts again: Flink's restart strategies.
 
+use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::time::{LocalTime, Span, SpanRange};
 
 use super::config::Restart;
+
+/// This many restarts without a checkpoint or commit between them are a restart loop.
+const LOOP: i64 = 3;
+
+/// Names a restart loop in the headline. Not a stable API.
+#[doc(hidden)]
+pub fn warn_of_restart_loop(run: &mut Assessment) {
+    if run.metric("consecutive_restarts_max") >= LOOP {
+        run.warn_of("consecutive_restarts_max", "restart loop, restarts without a commit");
+    }
+}
 
 /// What the strategies remember of failures.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
