@@ -84,6 +84,7 @@ fn a_prefixed_streams_setting_overrides_the_plain_one() {
     let streams = |prefixed: u32, plain: u32| {
         let file = format!(
             "consumer.session.timeout.ms={prefixed}\nsession.timeout.ms={plain}\n\
+            processing.guarantee=exactly_once_v2\n\
             cache.max.bytes.buffering=0\nproducer.transaction.timeout.ms=30000\npoll.ms=100"
         );
         loaded_into("pipeline.streams", &file, "", &["pipeline.engine=kafka-streams".to_owned()])

@@ -221,6 +221,8 @@ pub(super) struct Fetched {
     pub(super) log_start: u64,
     pub(super) last_stable: u64,
     pub(super) high_watermark: u64,
+    /// Not part of Kafka's protocol. It lets the next leader continue the plot of the fetch lag.
+    pub(super) consumed: Option<u64>,
     pub(super) data: Data,
 }
 

@@ -12,8 +12,12 @@ use rehearsal_sim::time::Span;
 
 use super::broker::Log;
 use super::metadata::Metadata;
+use super::producer::Route;
 use super::record::{Batch, Extent};
 use super::{Fx, Polled, Record, TopicPartition};
+
+/// Traces list the record IDs of batches up to this size, which a default batch does not exceed.
+const LISTED: usize = 200;
 
 /// An event of a Kafka node.
 #[derive(Clone)]
@@ -46,7 +50,7 @@ pub(super) enum Observed {
         is_transactional: bool,
         history_limit: u64,
     },
-    Created(Range<u64>),
+    Created(Range<u64>, Route),
     AddedToTransaction(Range<u64>),
     Acknowledged {
         partition: TopicPartition,
@@ -128,6 +132,13 @@ impl fmt::Debug for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.0 {
             Observed::Raft(event) => write!(f, "Raft {event:?}"),
+            Observed::Appended(partition, batch)
+                if (1..=LISTED).contains(&batch.records().count()) =>
+            {
+                let ids = Vec::from_iter(batch.records().map(|(_, record)| record.id));
+                write!(f, "Appended({partition:?}, {batch:?}, ids={ids:?})")
+            }
+            Observed::Created(ids, _) => write!(f, "Created({ids:?})"),
             Observed::Compacted(ids) => write!(f, "Compacted records={}", ids.len()),
             Observed::Acknowledged { partition, records, .. } => {
                 write!(f, "Acknowledged {partition:?} records={}", records.len())

@@ -4,6 +4,7 @@ use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::protocol::Probe;
 
 use super::Config;
+use super::limits::warn_of_limits;
 
 pub(super) const ALL: &[&str] = &[
     "records_sent",
@@ -56,6 +57,7 @@ pub(super) const KEY_FIGURES: &[(&str, &str)] = &[
     ("records_duplicated", "records duplicated"),
     ("records_in_flight", "records in flight"),
     ("stall_ns", "longest stall"),
+    ("consumer_lag_max", "largest consumer lag"),
     ("latency_p99_ns", "end-to-end p99"),
 ];
 
@@ -93,5 +95,12 @@ pub(super) fn assess(config: &Config, run: &mut Assessment) {
         ("records_late", "late records"),
     ] {
         run.warn_of(metric, text);
+    }
+    warn_of_limits(run);
+    if run.metric("records_sent") == 0 {
+        let names = ["records_lost", "records_duplicated", "stall_ns", "consumer_lag_max"];
+        run.unchecked(&names, "no record was sent");
+    } else if config.has_oversized_records() {
+        run.unchecked(&["records_failed"], "the model does not limit the size of a record");
     }
 }

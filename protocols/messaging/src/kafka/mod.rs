@@ -30,6 +30,7 @@ mod consumer;
 mod controller;
 mod discovery;
 mod event;
+mod limits;
 mod message;
 mod metadata;
 mod metrics;

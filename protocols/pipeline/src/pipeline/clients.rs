@@ -7,7 +7,7 @@ use rehearsal_protocols_messaging::kafka::{
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::sorted::SortedMap;
 
-use super::job::{Item, lineage};
+use super::job::{Item, Items, lineage};
 use super::{Event, Fx, Role};
 
 type KafkaFx<'a> = Effects<'a, Kafka>;
@@ -49,6 +49,8 @@ pub(super) struct Clients {
     last_id: u32,
     producers: SortedMap<Writer, (Producer, Status)>,
     consumers: SortedMap<Reader, Consumer>,
+    /// The items whose results each producer has sent since the last commit.
+    written: SortedMap<Writer, Vec<u64>>,
 }
 
 impl Clients {
@@ -63,6 +65,7 @@ impl Clients {
     }
 
     pub(super) fn close_all(&mut self, fx: &mut Fx<'_>) {
+        self.written.clear();
         with_kafka(fx, |fx| {
             std::mem::take(&mut self.producers)
                 .into_values()
@@ -98,6 +101,7 @@ impl Clients {
     }
 
     pub(super) fn close_writer(&mut self, writer: Writer, fx: &mut Fx<'_>) {
+        self.written.remove(&writer);
         if let Some((mut producer, _)) = self.producers.remove(&writer) {
             with_kafka(fx, |fx| producer.close(fx));
         }
@@ -146,12 +150,17 @@ impl Clients {
     /// Sends results to the output topic.
     pub(super) fn emit(&mut self, writer: Writer, results: Vec<kafka::Record>, fx: &mut Fx<'_>) {
         if !results.is_empty() {
-            fx.note(Event::ResultsWritten(
-                results.iter().flat_map(lineage).map(|(id, _)| id).collect(),
-            ));
+            let items: Items<u64> = results.iter().flat_map(lineage).map(|(id, _)| id).collect();
+            self.written.entry(writer).or_default().extend(items.iter());
+            fx.note(Event::ResultsWritten(items));
             fx.sum_of(&"results written".into(), "records", results.len() as u64);
             self.send(writer, fx.config().topic("output"), None, results, fx);
         }
+    }
+
+    /// Returns the items whose results a producer has sent since the last call.
+    pub(super) fn take_written(&mut self, writer: Writer) -> Items<u64> {
+        self.written.remove(&writer).into_iter().flatten().collect()
     }
 
     pub(super) fn commit(&mut self, writer: Writer, fx: &mut Fx<'_>) {

@@ -12,8 +12,14 @@ use rehearsal_sim::law::{KeySampler, Sampler};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::accounting::Guarantees;
+use super::accounting::Setup;
 use super::settings::{Delivery, Engine, Settings};
+use super::{Fx, Role};
+
+/// The IDs of the topics that the accounting follows. The changelog has the ID 2.
+pub(super) const INPUT: TopicId = 0;
+pub(super) const OUTPUT: TopicId = 1;
+pub(super) const REPARTITION: TopicId = 3;
 
 pub(super) const JOB_GROUP: u64 = 1;
 pub(super) const OUTPUT_GROUP: u64 = 2;
@@ -136,18 +142,28 @@ impl Config {
     }
 
     /// What the job's and the consumers' settings promise. Kafka's durability is tested, not assumed.
-    pub(super) fn guarantees(&self) -> Guarantees {
+    pub(super) fn setup(&self, fx: &Fx<'_>) -> Setup {
         let may_skip = self.producer.acks == Acks::None
             || self.consumer.auto_offset_reset == OffsetReset::Latest
             || self.engine == Engine::Flink && self.flink.delivery == Delivery::None;
-        let no_duplicates = self.is_transactional()
-            && self.consumer.isolation_level == IsolationLevel::ReadCommitted;
-        let repeats_batches = self.engine == Engine::Spark && !self.spark.receiver;
-        Guarantees {
+        let is_read_committed = self.consumer.isolation_level == IsolationLevel::ReadCommitted;
+        let no_duplicates = self.is_transactional() && is_read_committed;
+        let has_receiver = self.engine == Engine::Spark && self.spark.receiver;
+        let repeats_batches = self.engine == Engine::Spark && !has_receiver;
+        let coordinator =
+            fx.all(Role::Coordinator).next().filter(|_| self.engine != Engine::KafkaStreams);
+        // Flink's job manager counts its own restarts, and an idle worker does not cause any.
+        let job_nodes = fx.all(Role::Worker).chain(coordinator);
+        Setup {
             no_loss: !may_skip,
             no_duplicates,
             exact_counts: self.job.count && (no_duplicates || repeats_batches),
             has_counts: self.job.count,
+            is_read_committed,
+            partitions: self.broker.num_partitions,
+            buffers_input: has_receiver || self.repartitions(),
+            volatile_blocks: coordinator.filter(|_| has_receiver && !self.spark.write_ahead_log),
+            job_nodes: job_nodes.filter(|_| self.engine != Engine::Flink).collect(),
         }
     }
 }

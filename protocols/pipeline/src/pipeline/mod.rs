@@ -22,6 +22,7 @@ mod sink;
 mod source;
 mod spark;
 mod streams;
+mod unused;
 
 use rehearsal_protocols_messaging::kafka::{self, ClientInput, Kafka};
 use rehearsal_sim::assessment::Assessment;

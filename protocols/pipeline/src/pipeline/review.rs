@@ -56,26 +56,13 @@ impl Config {
         }))
     }
 
-    /// Warns if only engines that do not run have settings.
-    fn review_engine(&self) -> Option<Remark> {
-        let default = Settings::default();
-        let mut configured = [
-            (self.flink != default.flink, Engine::Flink, "flink", "flink"),
-            (self.streams != default.streams, Engine::KafkaStreams, "streams", "kafka-streams"),
-            (self.spark != default.spark, Engine::Spark, "spark", "spark"),
-        ]
-        .into_iter()
-        .filter(|(is_configured, ..)| *is_configured);
-        if configured.clone().any(|(_, engine, ..)| engine == self.engine) {
-            return None;
-        }
-        let (.., key, name) = configured.next()?;
-        let message =
-            format!("the `{key}` settings have no effect, because another engine runs the job");
-        Some(Remark {
-            is_error: false,
-            ..error(key, &message, &format!("set `engine = \"{name}\"`"))
-        })
+    /// Kafka's warnings about the consumers of Kafka Streams, which can have their own timeouts.
+    fn review_job_consumer(&self, round_trip: Span, known: &[Remark]) -> Vec<Remark> {
+        let mut kafka = self.kafka.clone();
+        kafka.consumer = self.job_consumer();
+        let all = protocol::Config::review(&kafka, round_trip).into_iter();
+        let new = all.filter(|remark| !remark.is_error && !known.contains(remark));
+        new.map(|remark| Remark { key: "streams.session.timeout.ms", ..remark }).collect()
     }
 
     fn review_combinations(&self) -> impl Iterator<Item = Remark> {
@@ -156,7 +143,7 @@ impl protocol::Config for Config {
          input = { start = \"4s\", every = \"20ms\", records = 300 }\n\
          job.split = 3             # words per line\n\
          flink.sink.delivery-guarantee = \"exactly-once\"\n\
-         streams.processing.guarantee = \"exactly_once_v2\"\n\
+         # streams.processing.guarantee = \"exactly_once_v2\"\n\
          broker.num.partitions = 2\n\
          broker.default.replication.factor = 3\n\
          broker.min.insync.replicas = 2\n\
@@ -170,7 +157,7 @@ impl protocol::Config for Config {
     fn review(&self, round_trip: Span) -> Vec<Remark> {
         let mut remarks = self.kafka.review(round_trip);
         remarks.extend(self.review_limits().chain(self.review_combinations()));
-        remarks.extend(self.review_engine());
+        remarks.extend(self.review_job_consumer(round_trip, &remarks));
         if let Err(message) = &self.samplers {
             remarks.push(error("input", message, "correct the `keys` or `delay` distribution"));
         }
@@ -188,11 +175,17 @@ impl protocol::Config for Config {
         remarks
     }
 
+    fn review_nested(&self, _: Span) -> Vec<(String, Remark)> {
+        self.unused_settings().into_iter().map(|remark| (String::new(), remark)).collect()
+    }
+
     fn review_cluster(&self, counts: &[u32]) -> Vec<Remark> {
         let [brokers, controllers, producers, workers, coordinators, consumers] = *counts else {
             return Vec::new();
         };
-        let mut remarks = self.kafka.review_cluster(&[brokers, controllers, producers, consumers]);
+        let mut kafka = self.kafka.clone();
+        kafka.producer.transactional_id = self.is_transactional().then(String::new);
+        let mut remarks = kafka.review_cluster(&[brokers, controllers, producers, consumers]);
         remarks.extend(limits::required("cluster.producers", producers, "they send the input"));
         remarks.extend(limits::required("cluster.workers", workers, "they run the job"));
         remarks.extend(limits::required("cluster.consumers", consumers, "they read the output"));

@@ -24,7 +24,7 @@ impl Source {
             Some(elapsed) if fx.incarnation() > 0 => elapsed / config.input.every.0 + 1,
             _ => 0,
         };
-        fx.note(Event::ProducerStarted(config.guarantees()));
+        fx.note(Event::ProducerStarted(config.setup(fx)));
         let producer = with_kafka(fx, |fx| Producer::new(1, config.producer.clone(), None, fx));
         let source =
             Source { producer, next: missed.next_multiple_of(producers) + index, producers };
@@ -65,8 +65,11 @@ impl Application for Source {
         let (config, id) = (fx.config(), self.next);
         let record = Item { id, created: fx.wall(), record: self.generate(fx) }.encode();
         let items = config.job.transform(std::slice::from_ref(&record));
+        let (producer, partitions) = (&config.producer, config.broker.num_partitions);
+        let key = record.key.filter(|_| !producer.partitioner_ignore_keys || partitions == 1);
         fx.note(Event::InputSent {
             id,
+            partition: key.map(|key| producer.partitioner.partition(key, partitions)),
             rows: items.iter().map(|item| config.job.row(&item.record)).collect(),
         });
         if !with_kafka(fx, |fx| self.producer.send(config.topic("input"), None, record, fx)) {

@@ -32,6 +32,10 @@ fn is_transactional(fx: &Fx<'_>) -> bool {
     fx.config().producer.transactional_id.is_some()
 }
 
+fn topic_of(call: CallId, fx: &Fx<'_>) -> TopicId {
+    TopicId::try_from(call.0 % fx.config().topic.len() as u64).expect("validated")
+}
+
 fn start_producer(client: u32, fx: &mut Fx<'_>) -> Producer {
     let id = is_transactional(fx).then_some(fx.me().0.into());
     Producer::new(client, fx.config().producer.clone(), id, fx)
@@ -64,7 +68,8 @@ impl Source {
             Input::Call { id: call, operation: SendRecords { key } } => {
                 let count = u64::from(fx.config().source.records_per_call);
                 let id = call.0 * count;
-                observe(Observed::Created(id..id + count), fx);
+                let route = self.producer.route_of(topic_of(call, fx), key, fx);
+                observe(Observed::Created(id..id + count, route), fx);
                 self.backlog
                     .push((call, Record { id, created: fx.wall(), ..Record::new(Some(key), 0) }));
             }
@@ -132,7 +137,7 @@ impl Source {
     fn send(&mut self, call: CallId, first: &Record, fx: &mut Fx<'_>) {
         let config = fx.config();
         let count = config.source.records_per_call as usize;
-        let topic = TopicId::try_from(call.0 % config.topic.len() as u64).expect("validated");
+        let topic = topic_of(call, fx);
         let records = (0..count).map(|index| Record {
             id: first.id + index as u64,
             key: first.key.map(|key| key.wrapping_add(index as u64)),

@@ -10,6 +10,7 @@ use super::Broker;
 use super::log::{Change, Log};
 use crate::kafka::config::{CleanupPolicy, Policy};
 use crate::kafka::event::{Observed, observe};
+use crate::kafka::limits::Limit;
 use crate::kafka::record::{BATCH_HEADER, Body};
 use crate::kafka::{Fx, TopicPartition};
 
@@ -17,7 +18,10 @@ impl Broker {
     /// Deletes expired batches on leaders. Followers adopt the leader's start offset.
     pub(super) fn enforce_retention(&mut self, fx: &mut Fx<'_>) {
         for replica in self.replicas.values_mut().filter(|replica| replica.leader.is_some()) {
-            let start = retained_from(&replica.log, &replica.policy, fx.wall());
+            let (log, now) = (&replica.log, fx.wall());
+            let [start, in_kafka] = [log.last_stable(), log.high_watermark]
+                .map(|limit| retained_from(log, &replica.policy, limit, now));
+            Limit::RetentionBehindTransaction.record_if(start < in_kafka, fx);
             if start > replica.log.start {
                 self.journal.write(replica.id, &mut replica.log, Change::DeleteBefore(start));
                 observe(Observed::Expired { partition: replica.id, before: start }, fx);
@@ -38,9 +42,9 @@ impl Broker {
 }
 
 /// The new start offset. The last batch stays, like Kafka's active segment.
-fn retained_from(log: &Log, policy: &Policy, now: LocalTime) -> u64 {
+fn retained_from(log: &Log, policy: &Policy, limit: u64, now: LocalTime) -> u64 {
     let (mut start, mut bytes) = (log.start, log.bytes);
-    for batch in log.read(0, log.last_stable().min(log.end().saturating_sub(1))) {
+    for batch in log.read(0, limit.min(log.end().saturating_sub(1))) {
         bytes -= batch.bytes;
         let is_expired = policy.retention.is_some_and(|age| now.since(batch.appended) > age)
             || policy.retention_bytes.is_some_and(|limit| bytes >= limit);

@@ -61,8 +61,8 @@ impl Broker {
                         fx,
                     );
                 }
-            } else if let Some(leader) = &mut replica.leader {
-                leader.consumed = valid;
+            } else if replica.leader.is_some() {
+                replica.consumed = valid.or(replica.consumed);
                 replica.report_lag(fx);
                 if mutant!(
                     fx,
@@ -144,6 +144,12 @@ impl Broker {
             Data::Batches(batches)
         });
         let (Ok(data) | Err(data)) = data;
-        Ok(Fetched { log_start: log.start, last_stable, high_watermark, data })
+        Ok(Fetched {
+            log_start: log.start,
+            last_stable,
+            high_watermark,
+            consumed: replica.consumed,
+            data,
+        })
     }
 }

@@ -69,6 +69,7 @@ impl Broker {
 
 impl Replica {
     fn replicate(&mut self, fetched: &Fetched, journal: &mut Journal, fx: &mut Fx<'_>) {
+        self.consumed = fetched.consumed;
         match fetched.data {
             Data::Diverging { epoch, end } => {
                 mutant!(

@@ -10,6 +10,7 @@ use super::group::Group;
 use super::log::Log;
 use crate::kafka::api::{Error, Request, Response};
 use crate::kafka::config::Acks;
+use crate::kafka::limits::Limit;
 use crate::kafka::network::Header;
 use crate::kafka::record::{Batch, Body, OFFSETS};
 use crate::kafka::{Fx, GroupMember, Offsets, TopicPartition};
@@ -60,7 +61,13 @@ impl Broker {
         self.led(partition).ok_or(Error::NotCoordinator)?;
         let group = self.groups.entry(sender.group).or_default();
         match request {
-            Request::JoinGroup(_, join) => group.join(header, sender, join, fx)?,
+            Request::JoinGroup(_, join) => {
+                let config = &fx.config().broker;
+                let replicas = usize::from(config.offsets_topic_replication_factor);
+                Limit::InternalReplicas.record_if(self.metadata.brokers.len() < replicas, fx);
+                Limit::SessionTimeout.record_if(!config.allows_session(join.session_timeout), fx);
+                group.join(header, sender, join, fx)?;
+            }
             Request::SyncGroup(_, assignments) => group.sync(header, sender, assignments, fx)?,
             Request::Heartbeat(_) => {
                 group.heartbeat(sender, fx.now())?;

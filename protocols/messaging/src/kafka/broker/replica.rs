@@ -27,6 +27,8 @@ pub(super) struct Replica {
     pub(super) fetch_after: LocalTime,
     /// Whether a follower has truncated its log in this leader epoch.
     pub(super) has_truncated: bool,
+    /// The offset of the latest consumer fetch.
+    pub(super) consumed: Option<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -36,8 +38,6 @@ pub(super) struct Leader {
     followers: Vec<Progress>,
     /// The ISR change that the controller has yet to decide.
     pub(super) proposal: Option<IsrProposal>,
-    /// The offset of the latest consumer fetch.
-    pub(super) consumed: Option<u64>,
 }
 
 /// The leader's view of a follower.
@@ -70,6 +70,7 @@ impl Replica {
             leader: None,
             fetch_after: fx.now(),
             has_truncated: false,
+            consumed: None,
         }
     }
 
@@ -120,12 +121,7 @@ impl Replica {
             };
             let followers =
                 state.replicas.iter().filter(|id| **id != fx.me()).map(progress).collect();
-            self.leader = Some(Leader {
-                epoch_start: self.log.end(),
-                followers,
-                proposal: None,
-                consumed: None,
-            });
+            self.leader = Some(Leader { epoch_start: self.log.end(), followers, proposal: None });
             observe(Observed::Elected(self.info(), Arc::new(self.log.clone())), fx);
         } else if mutant!(fx, Bug::TruncatesToHighWatermark, false, state.leader.is_some()) {
             self.truncate(self.log.high_watermark, journal, fx);
@@ -234,12 +230,11 @@ impl Replica {
         }
     }
 
-    /// The leader reports consumer lag, so that it keeps growing while the consumer is down.
+    /// The leader plots the fetch lag, so that it keeps growing while the consumer is down.
     pub(super) fn report_lag(&self, fx: &mut Fx<'_>) {
-        if let Some(Leader { consumed: Some(consumed), .. }) = self.leader {
+        if let Some(consumed) = self.consumed {
             let lag = self.log.high_watermark.saturating_sub(consumed);
-            fx.max_level_of(&self.name, "Consumer lag (records)", lag);
-            fx.gauge("consumer_lag", i64::try_from(lag).unwrap_or(i64::MAX));
+            fx.max_level_of(&self.name, "Consumer fetch lag (records)", lag);
         }
     }
 }

@@ -7,85 +7,136 @@ use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{SimTime, Span};
 
 use super::ledger::{self, Entry, Ledger, Status, index};
-use crate::kafka::Event;
+use super::logs::Place;
+use super::waits::{Crashes, Waits, bound_latency};
+use crate::kafka::{Event, TopicPartition};
 
 pub(super) const ACKNOWLEDGED_SURVIVES: Invariant<Event> = Invariant {
     name: "acknowledged_survives",
     sentence: "with acks=all and clean elections, an acknowledged record stays in the log",
     citation: "Kafka's design documentation, Availability and Durability Guarantees",
     new: |cluster| {
-        Box::new(Accounting { ledger: cluster.ghost(|_| Ledger::default()), examined: 0 })
+        let ledger = cluster.ghost(|_| Ledger::default());
+        Box::new(Accounting { ledger, crashes: Crashes::default(), examined: 0 })
     },
 };
 
 /// A record that was sent with `acks = 0` this shortly before the end may still be in the network.
-const TRANSIT: Span = Span::secs(1);
+pub const TRANSIT: Span = Span::secs(1);
 
 /// A stall that has lasted this long when the run ends causes a warning.
 const LONG_STALL: Span = Span::secs(5);
 
-/// Where a record's best copy is, relative to the consumer group.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Place {
-    Nowhere,
-    Network,
-    Expired,
-    Behind,
+/// What is known about the best copy of a record.
+#[derive(Clone, Copy)]
+struct Location {
+    place: Place,
+    /// `None` if no leader has appended the record.
+    partition: Option<TopicPartition>,
+    dropped: SimTime,
+    is_in_network: bool,
     /// After an open transaction whose marker or coordinator state an unclean election may have lost.
-    Blocked,
-    Ahead,
+    is_blocked: bool,
 }
 
 struct Accounting {
     ledger: Shared<Ledger>,
+    crashes: Crashes,
     examined: u64,
 }
 
-/// Locates every record, and returns the longest stall that lasts until `end`.
-fn locate(ledger: &Ledger, end: SimTime) -> (Vec<Place>, Span) {
-    let (mut places, mut stall) = (vec![Place::Nowhere; ledger.entries.len()], Span::ZERO);
+/// Locates every record, by ID.
+fn locate(ledger: &Ledger, crashes: &Crashes, end: SimTime) -> Vec<Location> {
+    let nowhere = Location {
+        place: Place::Missing,
+        partition: None,
+        dropped: SimTime::ZERO,
+        is_in_network: false,
+        is_blocked: false,
+    };
+    let mut locations = vec![nowhere; ledger.entries.len()];
     for (_, id) in ledger.unconfirmed.iter().filter(|(sent, _)| sent.after(TRANSIT) > end) {
-        places[index(*id)] = Place::Network;
+        locations[index(*id)].is_in_network = true;
     }
-    for partition in ledger.partitions.values() {
+    for (id, log) in ledger.logs.iter() {
         let hanging =
-            partition.first_unstable().filter(|_| ledger.waived.all && !ledger.waived.isolation);
-        for stored in partition.stored.iter().filter(|stored| stored.survives) {
-            for (offset, id) in (stored.extent.start..).zip(stored.ids.iter().copied().map(index)) {
-                let place = match offset {
-                    _ if offset < partition.log_start => Place::Expired,
-                    _ if offset < partition.consumed => Place::Behind,
-                    _ if hanging.is_some_and(|first| offset >= first) => Place::Blocked,
-                    _ => Place::Ahead,
-                };
-                places[id] = places[id].max(place);
-                if place >= Place::Blocked
-                    && outcome(&ledger.entries[id], Place::Ahead) == "records_in_broker"
-                    && ledger.has_consumers
-                {
-                    let last = partition.last_processed.unwrap_or_default();
-                    stall = stall
-                        .max(Span(end.0.saturating_sub(last.max(ledger.entries[id].created).0)));
-                }
+            log.first_unstable().filter(|_| ledger.waived.all && !ledger.waived.isolation);
+        // The successor of a dead consumer starts at the committed offset.
+        let is_dead = |(node, at): &(NodeId, SimTime)| !crashes.since(*node, *at).is_empty();
+        let resumed = ledger.readers.get(&id).is_some_and(is_dead).then_some(log.committed);
+        for copy in log.copies(log.position.max(resumed.unwrap_or(0))) {
+            let best = &mut locations[index(*copy.record)];
+            let is_blocked = hanging.is_some_and(|first| copy.offset >= first);
+            if best.partition.is_none() || copy.place > best.place {
+                (best.place, best.partition, best.is_blocked) = (copy.place, Some(id), is_blocked);
             }
+            best.dropped = best.dropped.max(copy.dropped);
+            best.is_in_network &= copy.place == Place::Missing;
         }
     }
-    (places, stall)
+    locations
 }
 
 /// The metric that counts a record.
-fn outcome(entry: &Entry, place: Place) -> &'static str {
-    match (entry.status, place) {
+fn outcome(entry: &Entry, location: &Location) -> &'static str {
+    match (entry.status, location.place) {
         _ if entry.is_processed => "records_delivered",
         (Status::Aborted, _) => "records_aborted",
         (Status::Failed | Status::NotCreated, _) => "records_failed",
-        (Status::Pending, _) | (_, Place::Network) => "records_in_producer",
-        (_, Place::Nowhere) => "records_lost_by_broker",
+        (Status::Pending, _) => "records_in_producer",
+        _ if location.is_in_network => "records_in_producer",
+        (_, Place::Missing | Place::Aborted) => "records_lost_by_broker",
         _ if entry.is_compacted => "records_compacted",
         (_, Place::Expired) => "records_lost_by_retention",
         (_, Place::Behind) => "records_lost_by_consumer",
-        (_, Place::Blocked) => "records_blocked",
+        (_, Place::Ahead) if location.is_blocked => "records_blocked",
         (_, Place::Ahead) => "records_in_broker",
+    }
+}
+
+/// When a record stopped waiting for its delivery; `None` if it still waits.
+fn end_of_wait(entry: &Entry, location: &Location, crashes: &Crashes) -> Option<SimTime> {
+    let crash = || crashes.since(NodeId(entry.producer), entry.created).first().copied();
+    match entry.status {
+        _ if entry.is_processed => Some(entry.settled),
+        Status::Pending => crash(),
+        Status::Acknowledged if entry.is_compacted => Some(entry.settled),
+        Status::Acknowledged if location.place == Place::Ahead || location.is_in_network => None,
+        Status::Acknowledged => Some(entry.settled.max(location.dropped)),
+        _ => Some(crash().map_or(entry.settled, |at| at.min(entry.settled))),
+    }
+}
+
+/// Reports the lag, the longest stall and the latency of the records that still wait.
+fn report_delays(ledger: &Ledger, locations: &[Location], crashes: &Crashes, run: &mut Assessment) {
+    let end = SimTime::ZERO + run.elapsed();
+    let (mut partitions, mut ages) = (SortedMap::<_, Waits>::new(), Vec::new());
+    for (id, (entry, location)) in (0_u64..).zip(ledger.entries.iter().zip(locations)) {
+        if entry.status == Status::NotCreated {
+            continue;
+        }
+        let partition = location.partition.unwrap_or_else(|| {
+            let (first, route) = ledger.routes.range(..=id).next_back().expect("it was created");
+            route.partition(id - first)
+        });
+        let until = end_of_wait(entry, location, crashes);
+        ages.extend(until.is_none().then(|| end.since(entry.created)));
+        let waits = partitions.entry(partition).or_default();
+        waits.add(entry.created, until.unwrap_or(end), entry.is_processed);
+    }
+    let (mut longest, mut open) = (Span::ZERO, Span::ZERO);
+    for stalls in partitions.into_values().map(|waits| waits.stalls(end)) {
+        (longest, open) = (longest.max(stalls.0), open.max(stalls.1));
+    }
+    run.set_metric("stall_ns", longest.0);
+    let lags = ledger.logs.iter().map(|(_, log)| log.max_lag);
+    run.set_metric("consumer_lag_max", lags.max().unwrap_or(0));
+    let delivered = run.metric("records_delivered").unsigned_abs();
+    bound_latency(run, delivered, ages);
+    if run.metric("records_sent") > 0 && delivered == 0 {
+        run.warn("no record was delivered");
+    } else if open >= LONG_STALL {
+        run.warn_of("records_in_flight", "records unread, with delivery stalled at the end");
     }
 }
 
@@ -99,26 +150,31 @@ impl Monitor<Event> for Accounting {
         Ok(())
     }
 
+    fn crashed(&mut self, node: NodeId, at: SimTime) {
+        self.crashes.add(node, at);
+    }
+
     fn examined(&self) -> Option<Evidence> {
         Some(Evidence::new(self.examined, "acknowledged records"))
     }
 
     fn finish(&mut self, run: &mut Assessment) -> Result<(), Breach> {
         let ledger = self.ledger.get();
-        let (places, stall) = locate(&ledger, SimTime(run.duration().0));
+        let locations = locate(&ledger, &self.crashes, SimTime::ZERO + run.elapsed());
         let mut undelivered = SortedMap::<_, u64>::new();
         let (mut sent, mut aborted_reads, mut missing) = (0, 0, Vec::<&Entry>::new());
-        for (entry, place) in
-            ledger.entries.iter().zip(places).filter(|(e, _)| e.status != Status::NotCreated)
+        for (entry, location) in
+            ledger.entries.iter().zip(&locations).filter(|(e, _)| e.status != Status::NotCreated)
         {
             sent += 1;
             if !entry.is_processed {
-                *undelivered.entry(outcome(entry, place)).or_default() += 1;
+                *undelivered.entry(outcome(entry, location)).or_default() += 1;
             }
             aborted_reads += u64::from(entry.is_processed && entry.status == Status::Aborted);
             if entry.status == Status::Acknowledged {
                 self.examined += 1;
-                missing.extend((place == Place::Nowhere).then_some(entry));
+                let is_missing = location.place == Place::Missing && !location.is_in_network;
+                missing.extend(is_missing.then_some(entry));
             }
         }
         let sum = |prefix| {
@@ -141,18 +197,10 @@ impl Monitor<Event> for Accounting {
             ("records_late", ledger.late),
             ("records_missing_from_log", missing.len() as u64),
             ("aborted_reads", aborted_reads),
-            (
-                "keys_split",
-                ledger.keys.values().flatten().filter(|key| key.is_split).count() as u64,
-            ),
-            ("stall_ns", stall.max(ledger.longest_stall).0),
+            ("keys_split", ledger.keys_split),
         ];
         totals.into_iter().chain(undelivered).for_each(|(name, value)| run.set_metric(name, value));
-        if stall > Span::ZERO && run.metric("records_delivered") == 0 {
-            run.warn("no record was delivered");
-        } else if stall >= LONG_STALL {
-            run.warn_of("records_in_broker", "records unread, with delivery stalled at the end");
-        }
+        report_delays(&ledger, &locations, &self.crashes, run);
         if ledger.waived.durability || ledger.waived.all {
             run.unchecked(
                 &[ACKNOWLEDGED_SURVIVES.name],

@@ -155,6 +155,7 @@ impl Monitor<Event> for Recorder {
         if self.ledger.get().entries.len() as u64 > self.limit {
             let names = [&name[..], &METRICS.map(|(_, metric)| metric)].concat();
             run.unchecked(&names, "the run has more records than `history_limit`");
+            run.warn("no_log_anomalies was not checked: more records than `history_limit`");
             return Ok(());
         }
         let rules = LogRules { may_rebalance: true, orders_writes: false, has_real_time: false };

@@ -1,21 +1,21 @@
 //! Follows every record from the producing application to the consuming one.
 
-use std::ops::Range;
-
 use rehearsal_sim::invariant::{Ghost, Note};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::service::Outcome;
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{SimTime, Span};
 
+use super::logs::Logs;
 use crate::kafka::event::Observed;
-use crate::kafka::record::Extent;
+use crate::kafka::producer::Route;
 use crate::kafka::{Event, Polled, TopicPartition};
 
 /// The events that the ledger reads.
 pub(super) const KINDS: &[&str] = &[
     "Elected",
     "Appended",
+    "Committed",
     "Expired",
     "Compacted",
     "ProducerStarted",
@@ -29,8 +29,8 @@ pub(super) const KINDS: &[&str] = &[
     "Processed",
 ];
 
-/// Key order is tracked for keys below this, in a table.
-const TRACKED_KEYS: u64 = 1 << 16;
+/// The history of keys below this is in a table, which is faster than a map.
+const DENSE_KEYS: u64 = 1 << 16;
 
 /// What the producing application knows about a record.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -48,6 +48,8 @@ pub(super) enum Status {
 #[derive(Clone, Copy, Default)]
 pub(super) struct Entry {
     pub(super) created: SimTime,
+    /// When it was first processed; until then, when its status last changed or it was compacted.
+    pub(super) settled: SimTime,
     /// The offset at which it was first processed.
     pub(super) processed_at: u64,
     pub(super) producer: u32,
@@ -55,41 +57,6 @@ pub(super) struct Entry {
     pub(super) is_processed: bool,
     pub(super) is_duplicated: bool,
     pub(super) is_compacted: bool,
-}
-
-/// A batch that some leader appended.
-pub(super) struct Stored {
-    pub(super) extent: Extent,
-    pub(super) ids: Vec<u64>,
-    /// The producer ID, if the batch is transactional or a marker. A marker has no records.
-    pub(super) transaction: Option<u64>,
-    /// Whether the latest leader has it, or had it before retention.
-    pub(super) survives: bool,
-}
-
-#[derive(Default)]
-pub(super) struct Partition {
-    pub(super) stored: Vec<Stored>,
-    pub(super) log_start: u64,
-    /// The consumer group's latest position.
-    pub(super) consumed: u64,
-    pub(super) last_processed: Option<SimTime>,
-    leader_epoch: u64,
-}
-
-impl Partition {
-    /// The first offset of a transaction without a marker.
-    pub(super) fn first_unstable(&self) -> Option<u64> {
-        let mut open = SortedMap::new();
-        for stored in self.stored.iter().filter(|stored| stored.survives) {
-            match stored.transaction {
-                Some(producer) if stored.ids.is_empty() => _ = open.remove(&producer),
-                Some(producer) => _ = open.entry(producer).or_insert(stored.extent.start),
-                None => {}
-            }
-        }
-        open.into_values().min()
-    }
 }
 
 /// The guarantees that some client's settings, or an event, have waived.
@@ -107,7 +74,11 @@ pub(super) struct Waived {
 pub(super) struct Ledger {
     /// By record ID.
     pub(super) entries: Vec<Entry>,
-    pub(super) partitions: SortedMap<TopicPartition, Partition>,
+    /// The first record ID and the route of each call.
+    pub(super) routes: SortedMap<u64, Route>,
+    pub(super) logs: Logs<u64>,
+    /// The consumer that last moved each partition's position, and when.
+    pub(super) readers: SortedMap<TopicPartition, (NodeId, SimTime)>,
     pub(super) waived: Waived,
     /// The records in the open transaction of each transactional producer.
     pub(super) open: SortedMap<NodeId, Vec<u64>>,
@@ -118,17 +89,22 @@ pub(super) struct Ledger {
     pub(super) duplicated_by_consumer: u64,
     pub(super) reordered: u64,
     pub(super) late: u64,
-    pub(super) has_consumers: bool,
-    pub(super) longest_stall: Span,
-    /// By topic and key.
-    pub(super) keys: SortedMap<u16, Vec<KeyHistory>>,
+    pub(super) keys_split: u64,
+    /// By topic.
+    keys: SortedMap<u16, Keys>,
     deadline: Option<Span>,
 }
 
+#[derive(Default)]
+struct Keys {
+    dense: Vec<KeyHistory>,
+    sparse: SortedMap<u64, KeyHistory>,
+}
+
 #[derive(Clone, Default)]
-pub(super) struct KeyHistory {
+struct KeyHistory {
     partition: Option<u16>,
-    pub(super) is_split: bool,
+    is_split: bool,
     /// The newest processed record of each producer.
     newest: Vec<(u32, u64)>,
 }
@@ -144,13 +120,14 @@ impl Ghost<Event> for Ledger {
                 self.waived.durability |= !is_durable;
                 self.waived.idempotence |= !is_idempotent;
                 if *is_transactional {
-                    self.end_transaction(note.node, &Outcome::Unknown);
+                    self.end_transaction(note, &Outcome::Unknown);
                 }
                 let own = self.entries.iter_mut().filter(|entry| entry.producer == note.node.0);
                 own.filter(|entry| entry.status == Status::Pending)
-                    .for_each(|entry| entry.status = Status::Failed);
+                    .for_each(|entry| entry.settle(Status::Failed, note.at));
             }
-            Observed::Created(Range { start, end }) => {
+            Observed::Created(std::ops::Range { start, end }, route) => {
+                self.routes.insert(*start, *route);
                 let entry = Entry {
                     created: note.at,
                     producer: note.node.0,
@@ -166,92 +143,87 @@ impl Ghost<Event> for Ledger {
             Observed::Acknowledged { records, offset, .. }
                 if !self.open.contains_key(&note.node) =>
             {
-                self.set(records.iter().map(|record| record.id), Status::Acknowledged);
+                self.set(records.iter().map(|record| record.id), Status::Acknowledged, note.at);
                 if offset.is_none() {
                     self.unconfirmed.extend(records.iter().map(|record| (note.at, record.id)));
                 }
             }
-            Observed::SendFailed(ids) => self.set(ids.iter().copied(), Status::Failed),
-            Observed::TransactionEnded(outcome) => self.end_transaction(note.node, outcome),
+            Observed::SendFailed(ids) => self.set(ids.iter().copied(), Status::Failed, note.at),
+            Observed::TransactionEnded(outcome) => self.end_transaction(note, outcome),
             Observed::ConsumerStarted { may_skip, is_read_committed, deadline } => {
                 self.waived.completeness |= may_skip;
                 self.waived.isolation |= !is_read_committed;
-                (self.deadline, self.has_consumers) = (*deadline, true);
+                self.deadline = *deadline;
+                if !is_read_committed {
+                    self.logs.show_aborted();
+                }
             }
             Observed::Positioned { partition, offset } => {
-                self.partition(*partition).consumed = *offset;
+                self.logs.partition(*partition).seek(*offset, note.at);
+                self.readers.insert(*partition, (note.node, note.at));
             }
-            Observed::Processed(polled) => self.process(polled, note.at),
-            other => self.read_broker_event(other),
+            Observed::Processed(polled) => {
+                self.readers.insert(polled.partition, (note.node, note.at));
+                self.process(polled, note.at);
+            }
+            _ => self.read_broker_event(note),
+        }
+    }
+}
+
+impl Entry {
+    fn settle(&mut self, status: Status, now: SimTime) {
+        self.status = status;
+        if !self.is_processed {
+            self.settled = now;
         }
     }
 }
 
 impl Ledger {
-    fn read_broker_event(&mut self, event: &Observed) {
-        match event {
-            Observed::Appended(id, batch) if !id.is_internal() => {
-                let (partition, extent) = (self.partition(*id), batch.extent);
-                let ids = batch.records().map(|(_, record)| record.id).collect();
-                partition.stored.push(Stored {
-                    extent,
-                    ids,
-                    transaction: batch
-                        .producer
-                        .filter(|_| batch.is_transactional || batch.sequence.is_none())
-                        .map(|p| p.id),
-                    survives: extent.epoch >= partition.leader_epoch,
-                });
-            }
-            Observed::Elected(replica, log) => {
+    fn read_broker_event(&mut self, note: &Note<'_, Event>) {
+        self.logs.read(note.event, note.at, |record| record.id);
+        match &note.event.0 {
+            Observed::Elected(replica, _) => {
                 // Losing committed offsets only repeats records, which is always permitted.
                 self.waived.all |= replica.unclean_epoch > 0
                     && (!replica.partition.is_internal() || !self.open.is_empty());
-                let partition = self.partition(replica.partition);
-                if replica.epoch > partition.leader_epoch {
-                    (partition.leader_epoch, partition.log_start) = (replica.epoch, log.start);
-                    for stored in
-                        partition.stored.iter_mut().filter(|stored| stored.extent.end > log.start)
-                    {
-                        stored.survives = log.covers(stored.extent, replica.is_compacted);
-                    }
-                }
             }
-            Observed::Expired { partition, before } => {
-                self.waived.completeness = true;
-                self.partition(*partition).log_start = *before;
-            }
+            Observed::Expired { .. } => self.waived.completeness = true,
             Observed::Compacted(ids) => {
                 self.waived.completeness = true;
-                ids.iter().for_each(|id| self.entries[index(*id)].is_compacted = true);
+                for id in ids {
+                    let entry = &mut self.entries[index(*id)];
+                    if !std::mem::replace(&mut entry.is_compacted, true)
+                        && entry.status == Status::Acknowledged
+                    {
+                        entry.settle(entry.status, note.at);
+                    }
+                }
             }
             _ => {}
         }
     }
 
-    fn partition(&mut self, id: TopicPartition) -> &mut Partition {
-        self.partitions.entry(id).or_default()
+    fn set(&mut self, ids: impl Iterator<Item = u64>, status: Status, now: SimTime) {
+        ids.for_each(|id| self.entries[index(id)].settle(status, now));
     }
 
-    fn set(&mut self, ids: impl Iterator<Item = u64>, status: Status) {
-        ids.for_each(|id| self.entries[index(id)].status = status);
-    }
-
-    fn end_transaction(&mut self, producer: NodeId, outcome: &Outcome<()>) {
-        let ids = std::mem::take(self.open.entry(producer).or_default());
+    fn end_transaction(&mut self, note: &Note<'_, Event>, outcome: &Outcome<()>) {
+        let ids = std::mem::take(self.open.entry(note.node).or_default());
         let status = match outcome {
             Outcome::Ok(()) => Status::Acknowledged,
             Outcome::Failed => Status::Aborted,
             Outcome::Unknown => Status::Failed,
         };
-        self.set(ids.iter().copied(), status);
+        self.set(ids.iter().copied(), status, note.at);
         self.ended.push((ids, outcome.clone()));
     }
 
     fn process(&mut self, polled: &Polled, now: SimTime) {
-        let partition = self.partitions.entry(polled.partition).or_default();
         let keys = self.keys.entry(polled.partition.topic).or_default();
-        partition.consumed = polled.offset + polled.records().len() as u64;
+        let offsets = polled.offset..polled.offset + polled.records().len() as u64;
+        self.logs.partition(polled.partition).process(offsets, now);
         for (offset, record) in (polled.offset..).zip(polled.records()) {
             let entry = &mut self.entries[index(record.id)];
             if entry.is_processed {
@@ -261,23 +233,30 @@ impl Ledger {
                 }
                 continue;
             }
-            (entry.is_processed, entry.processed_at) = (true, offset);
+            (entry.is_processed, entry.processed_at, entry.settled) = (true, offset, now);
             self.late +=
                 u64::from(self.deadline.is_some_and(|limit| now.since(entry.created) > limit));
-            if let Some(previous) = partition.last_processed.replace(now) {
-                self.longest_stall = self.longest_stall.max(now.since(previous.max(entry.created)));
-            }
-            if let Some(key) = record.key.filter(|key| *key < TRACKED_KEYS).map(index) {
-                if key >= keys.len() {
-                    keys.resize(key + 1, KeyHistory::default());
-                }
-                self.reordered += u64::from(!keys[key].advance(
-                    polled.partition.partition,
-                    entry.producer,
-                    record.id,
-                ));
+            if let Some(key) = record.key {
+                let history = keys.get(key);
+                let was_split = history.is_split;
+                let is_newest =
+                    history.advance(polled.partition.partition, entry.producer, record.id);
+                self.reordered += u64::from(!is_newest);
+                self.keys_split += u64::from(history.is_split && !was_split);
             }
         }
+    }
+}
+
+impl Keys {
+    fn get(&mut self, key: u64) -> &mut KeyHistory {
+        if key >= DENSE_KEYS {
+            return self.sparse.entry(key).or_default();
+        }
+        if index(key) >= self.dense.len() {
+            self.dense.resize(index(key) + 1, KeyHistory::default());
+        }
+        &mut self.dense[index(key)]
     }
 }
 
@@ -291,5 +270,20 @@ impl KeyHistory {
         };
         *newest = id.max(*newest);
         *newest == id
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn keys_of_any_size_have_a_history() {
+        let mut keys = Keys::default();
+        for key in [0, DENSE_KEYS - 1, DENSE_KEYS, u64::MAX] {
+            assert!(keys.get(key).advance(0, 0, 7));
+            assert!(!keys.get(key).advance(1, 0, 6));
+            assert!(keys.get(key).is_split);
+        }
     }
 }

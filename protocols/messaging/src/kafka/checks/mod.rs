@@ -6,12 +6,23 @@
 mod accounting;
 mod history;
 mod ledger;
+mod logs;
 mod replication;
+mod waits;
 
 use rehearsal_sim::invariant::Invariant;
 
 pub(super) use replication::register;
 pub use replication::{COMMITTED_SURVIVES, REPLICAS_AGREE};
+
+/// The parts of the accounting that the `pipeline` protocol shares. Not a stable API.
+#[doc(hidden)]
+pub mod shared {
+    pub use super::accounting::TRANSIT;
+    pub use super::logs::{Logs, PartitionLog, Place, StoredCopy};
+    pub use super::waits::{Crashes, Waits, bound_latency};
+    pub use crate::kafka::limits::warn_of_limits;
+}
 
 pub(super) const ALL: &[Invariant<super::Event>] = &[
     COMMITTED_SURVIVES,

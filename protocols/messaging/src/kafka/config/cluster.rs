@@ -2,7 +2,7 @@
 
 use rehearsal_sim::time::Span;
 
-use super::values::positive;
+use super::values::{if_number, positive};
 use super::{CleanupPolicy, Millis, unmodelled};
 
 settings! {
@@ -152,10 +152,24 @@ settings! {
         /// producer epoch (KIP-890, part 2). Default 0.
         #[schemars(range(min = 0, max = 2))]
         "transaction.version" transaction_version: u8 = 0,
+    } {
+        /// The smallest `session.timeout.ms` that causes no warning. Default 6000.
+        #[serde(deserialize_with = "if_number")]
+        "group.min.session.timeout.ms" group_min_session_timeout_ms: Option<Millis> = None,
+        /// The largest `session.timeout.ms` that causes no warning. Default 1800000.
+        #[serde(deserialize_with = "if_number")]
+        "group.max.session.timeout.ms" group_max_session_timeout_ms: Option<Millis> = None,
     }
 }
 
 impl BrokerConfig {
+    /// Whether Kafka's group coordinator would accept this session timeout.
+    pub(in crate::kafka) fn allows_session(&self, timeout: Span) -> bool {
+        let min = self.group_min_session_timeout_ms.unwrap_or(Millis(6000));
+        let max = self.group_max_session_timeout_ms.unwrap_or(Millis(1_800_000));
+        (min.span()..=max.span()).contains(&timeout)
+    }
+
     pub(super) fn retention_ms(&self) -> i64 {
         let minutes =
             self.log_retention_minutes.unwrap_or(self.log_retention_hours.saturating_mul(60));

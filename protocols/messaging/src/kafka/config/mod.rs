@@ -1,10 +1,13 @@
 //! Settings, with the names and defaults of Apache Kafka 3.9.
 
-/// Declares a settings table. Each line is `"name" field: Type = default`.
+/// Declares a settings table. Each line is `"name" field: Type = default`. A second block holds
+/// private fields.
 macro_rules! settings {
     ($(#[$outer:meta])* $table:ident {
         $($(#[$inner:meta])* $name:literal $field:ident: $type:ty = $default:expr,)*
-    }) => {
+    } $({
+        $($(#[$doc:meta])* $key:literal $private:ident: $kind:ty = $value:expr,)*
+    })?) => {
         #[derive(Clone, Debug, PartialEq, Eq, Hash)]
         #[derive(serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
         $(#[$outer])*
@@ -12,11 +15,12 @@ macro_rules! settings {
         #[non_exhaustive]
         pub struct $table {
             $($(#[$inner])* #[serde(rename = $name)] pub $field: $type,)*
+            $($($(#[$doc])* #[serde(rename = $key)] pub(super) $private: $kind,)*)?
         }
 
         impl Default for $table {
             fn default() -> Self {
-                Self { $($field: $default,)* }
+                Self { $($field: $default,)* $($($private: $value,)*)? }
             }
         }
     };
@@ -26,6 +30,7 @@ mod clients;
 mod cluster;
 mod review;
 mod unmodelled;
+mod unused;
 mod values;
 mod vary;
 
@@ -81,6 +86,11 @@ impl Config {
 
     pub(super) fn topics(&self) -> impl Iterator<Item = (TopicId, &TopicConfig)> {
         (0..).zip(&self.topic)
+    }
+
+    /// Whether a record exceeds the default `max.request.size`, with the headers that Java reserves.
+    pub(super) fn has_oversized_records(&self) -> bool {
+        self.record_size + 87 > 1_048_576
     }
 
     /// Returns a partition's name, such as `events-0`.
@@ -182,6 +192,10 @@ metric.records_lost = { max = 0 }
 
     fn review(&self, _: Span) -> Vec<Remark> {
         review::settings(self)
+    }
+
+    fn review_nested(&self, _: Span) -> Vec<(String, Remark)> {
+        unused::settings(self)
     }
 
     fn review_cluster(&self, counts: &[u32]) -> Vec<Remark> {

@@ -1,4 +1,4 @@
-//! Rejects combinations of settings that Kafka rejects or that cannot be simulated.
+//! Rejects settings that are invalid or cannot be simulated, and warns of those that fail in Kafka.
 
 use rehearsal_protocols_common::limits;
 use rehearsal_sim::protocol::Remark;
@@ -11,6 +11,52 @@ const MAX_REPLICAS: u64 = 10_000;
 
 fn error(key: &'static str, message: &str, help: &str) -> Remark {
     Remark { is_error: true, key, message: message.to_owned(), help: help.to_owned() }
+}
+
+fn warning(key: &'static str, message: &str, help: &str) -> Remark {
+    Remark { is_error: false, ..error(key, message, help) }
+}
+
+/// Settings that work in this model, although Kafka would refuse requests.
+fn refused(config: &Config) -> impl Iterator<Item = Remark> {
+    let session = (!config.broker.allows_session(config.consumer.session_timeout_ms.span())).then(|| {
+        warning(
+            "consumer.session.timeout.ms",
+            "Kafka would not let a consumer with this `session.timeout.ms` join, but the model does",
+            "the broker's `group.min.session.timeout.ms` and `group.max.session.timeout.ms` \
+             (6000 and 1800000 by default) must allow it",
+        )
+    });
+    let size = config.has_oversized_records().then(|| {
+        warning(
+            "record_size",
+            "Kafka would refuse records of this size by default, but the model accepts them",
+            "with its headers, a record must fit into `max.request.size`, 1048576 by default",
+        )
+    });
+    session.into_iter().chain(size)
+}
+
+/// Kafka creates an internal topic only when it has enough brokers. The model uses fewer replicas.
+fn internal_topics(config: &Config, brokers: u32, consumers: u32) -> impl Iterator<Item = Remark> {
+    let (broker, is_transactional) = (&config.broker, config.producer.transactional_id.is_some());
+    let topics = [
+        ("offsets.topic", broker.offsets_topic_replication_factor, consumers > 0),
+        (
+            "transaction.state.log",
+            broker.transaction_state_log_replication_factor,
+            is_transactional,
+        ),
+    ];
+    let lacking = topics.into_iter().filter(move |topic| topic.2 && u32::from(topic.1) > brokers);
+    lacking.map(move |(name, replicas, _)| {
+        let message = format!(
+            "Kafka could not create an internal topic, because `{name}.replication.factor` is \
+             {replicas} and `cluster.brokers` is {brokers}; the model uses fewer replicas"
+        );
+        let help = format!("add brokers, or set `broker.{name}.replication.factor = {brokers}`");
+        warning("cluster.brokers", &message, &help)
+    })
 }
 
 pub(super) fn settings(config: &Config) -> Vec<Remark> {
@@ -69,7 +115,8 @@ pub(super) fn settings(config: &Config) -> Vec<Remark> {
         ),
     ];
     let broken = rules.into_iter().filter(|rule| rule.0);
-    broken.map(|(_, key, message, help)| error(key, message, help)).chain(topics(config)).collect()
+    let errors = broken.map(|(_, key, message, help)| error(key, message, help));
+    errors.chain(topics(config)).chain(refused(config)).collect()
 }
 
 fn topics(config: &Config) -> Option<Remark> {
@@ -106,6 +153,7 @@ pub(super) fn cluster(config: &Config, counts: &[u32]) -> Vec<Remark> {
         let message = format!("`racks` has {} entries for {brokers} brokers", config.racks.len());
         remarks.push(error("racks", &message, "name the rack of every broker"));
     }
+    remarks.extend(internal_topics(config, brokers, counts[3]));
     let mut total = 0_u32;
     for (id, topic) in config.topics().take(MAX_TOPICS) {
         let policy = config.policy(id, MAX_BROKERS);
@@ -120,7 +168,7 @@ pub(super) fn cluster(config: &Config, counts: &[u32]) -> Vec<Remark> {
         {
             let key = topic.min_insync_replicas.map_or("broker.min.insync.replicas", |_| "topic");
             let message = format!("{has}, which limits `min.insync.replicas`");
-            remarks.push(Remark { is_error: false, ..error(key, &message, "add replicas") });
+            remarks.push(warning(key, &message, "add replicas"));
         }
         let partitions = topic.grow.as_ref().map_or(policy.partitions, |grow| grow.partitions);
         total = total.saturating_add(u32::from(partitions) * u32::from(policy.replicas));

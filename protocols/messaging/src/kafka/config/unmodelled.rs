@@ -12,7 +12,7 @@ pub(super) const BROKER: &str = "\
     controller.socket.timeout.ms create.topic.policy.class.name delegation.token.* \
     delete.records.purgatory.purge.interval.requests delete.topic.enable early.start.listeners \
     fetch.max.bytes fetch.purgatory.purge.interval.requests group.consumer.* group.coordinator.* \
-    group.max.session.timeout.ms group.max.size group.min.session.timeout.ms group.share.* \
+    group.max.size group.share.* \
     initial.broker.registration.timeout.ms inter.broker.* kafka.metrics.* \
     leader.imbalance.per.broker.percentage listener.* listeners log.cleaner.dedupe.buffer.size \
     log.cleaner.enable log.cleaner.io.* \

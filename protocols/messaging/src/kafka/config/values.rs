@@ -45,6 +45,23 @@ pub(super) fn positive<'de, D: Deserializer<'de>, T: Number + Deserialize<'de>>(
     if value == T::ZERO { Err(D::Error::custom("the value must be at least 1")) } else { Ok(value) }
 }
 
+/// Treats a value that is not a number, such as `${env:TIMEOUT}`, as unset. Earlier versions accepted
+/// any value for these keys.
+pub(super) fn if_number<'de, D: Deserializer<'de>>(input: D) -> Result<Option<Millis>, D::Error> {
+    #[derive(Deserialize)]
+    #[serde(untagged)]
+    enum Written {
+        Number(Millis),
+        Text(String),
+        Other(serde::de::IgnoredAny),
+    }
+    Ok(match Written::deserialize(input)? {
+        Written::Number(millis) => Some(millis),
+        Written::Text(text) => text.parse().ok().map(Millis),
+        Written::Other(_) => None,
+    })
+}
+
 /// The replicas that must have a record before it is acknowledged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize)]
 #[non_exhaustive]

@@ -13,8 +13,10 @@ use rehearsal_sim::sorted::SortedMap;
 use super::api::Request;
 use super::config::{Acks, ProducerConfig};
 use super::discovery::Discovery;
+use super::limits::Limit;
 use super::network::Network;
 use super::{ClientInput, Fx, ProducerId, Record, TopicId, TopicPartition};
+pub(super) use partitioner::Route;
 use transaction::Transaction;
 
 /// Batches records and sends them to partition leaders.
@@ -139,7 +141,10 @@ impl Producer {
         fx: &mut Fx<'_>,
     ) -> bool {
         let buffered = self.buffered + records.len() as u64;
-        if buffered * fx.config().record_size > self.config.buffer_memory {
+        let is_full = buffered * fx.config().record_size > self.config.buffer_memory;
+        Limit::FullBuffer.record_if(is_full, fx);
+        Limit::RecordSize.record_if(fx.config().has_oversized_records(), fx);
+        if is_full {
             return false;
         }
         self.buffered = buffered;

@@ -2,6 +2,7 @@
 
 use rehearsal_protocols_common::hashing::functions::{KAFKA, crc32, murmur2};
 
+use super::Producer;
 use crate::kafka::config::{Partitioner, ProducerConfig};
 use crate::kafka::discovery::choose;
 use crate::kafka::metadata::Metadata;
@@ -24,6 +25,37 @@ impl Partitioner {
             Partitioner::ConsistentRandom => crc32(digits),
         };
         u16::try_from(hash % u32::from(partitions)).expect("below the partition count")
+    }
+}
+
+/// Where a producer would send records with consecutive keys. The accounting uses it for records
+/// that never reach a broker.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::kafka) struct Route {
+    topic: TopicId,
+    first_key: u64,
+    partitions: u16,
+    partitioner: Partitioner,
+    sticky: Option<u16>,
+}
+
+impl Route {
+    pub(in crate::kafka) fn partition(self, index: u64) -> TopicPartition {
+        let key = self.first_key.wrapping_add(index);
+        let by_key = || self.partitioner.partition(key, self.partitions);
+        TopicPartition::new(self.topic, self.sticky.unwrap_or_else(by_key))
+    }
+}
+
+impl Producer {
+    pub(in crate::kafka) fn route_of(&self, topic: TopicId, first_key: u64, fx: &Fx<'_>) -> Route {
+        let partitions = match self.discovery.metadata.partition_count(topic) {
+            0 => fx.config().policy(topic, 1).partitions,
+            known => known,
+        };
+        let current = || self.sticky.get(&topic).map_or(0, |sticky| sticky.partition);
+        let sticky = self.config.partitioner_ignore_keys.then(current);
+        Route { topic, first_key, partitions, partitioner: self.config.partitioner, sticky }
     }
 }
 

@@ -2,13 +2,16 @@
 
 use std::ops::RangeInclusive;
 
+use rehearsal_protocols_messaging::kafka::checks::shared::Crashes;
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Invariant, Monitor, Note, Shared};
+use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::SimTime;
 
-use super::ledger::{Count, Ledger, Outcome};
-use super::{Event, replication};
+use super::ledger::{Count, Ledger};
+use super::outcomes::{Outcome, Outcomes};
+use super::{Event, delays, replication};
 
 pub(crate) const INVARIANTS: &[Invariant<Event>] = &[
     Invariant {
@@ -34,21 +37,30 @@ pub(crate) const INVARIANTS: &[Invariant<Event>] = &[
 ];
 
 /// Returns the description of a violation.
-type Check = fn(&Ledger, &mut Assessment) -> Option<String>;
+type Check = fn(&Outcomes<'_>, &mut Assessment) -> Option<String>;
 
 struct AtEnd {
     ledger: Shared<Ledger>,
+    crashes: Crashes,
     check: Check,
 }
 
 fn monitor(cluster: &Cluster, check: Check) -> Box<dyn Monitor<Event>> {
-    Box::new(AtEnd { ledger: cluster.ghost(|_| Ledger::default()), check })
+    Box::new(AtEnd {
+        ledger: cluster.ghost(|_| Ledger::default()),
+        crashes: Crashes::default(),
+        check,
+    })
 }
 
 impl Monitor<Event> for AtEnd {
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
         self.ledger.read(note);
         Ok(())
+    }
+
+    fn crashed(&mut self, node: NodeId, at: SimTime) {
+        self.crashes.add(node, at);
     }
 
     fn examined(&self) -> Option<Evidence> {
@@ -59,16 +71,17 @@ impl Monitor<Event> for AtEnd {
     }
 
     fn finish(&mut self, run: &mut Assessment) -> Result<(), Breach> {
-        (self.check)(&self.ledger.get(), run)
+        let (ledger, end) = (self.ledger.get(), SimTime::ZERO + run.elapsed());
+        (self.check)(&Outcomes::new(&ledger, &self.crashes, end), run)
             .map_or(Ok(()), |message| Err(Breach { message, nodes: Vec::new() }))
     }
 }
 
-fn report_outcomes(ledger: &Ledger, run: &mut Assessment) {
+fn report_outcomes(outcomes: &Outcomes<'_>, run: &mut Assessment) {
     let mut totals = SortedMap::<Outcome, u64>::new();
-    ledger.outcomes().for_each(|(_, outcome)| *totals.entry(outcome).or_default() += 1);
+    outcomes.all().for_each(|(_, outcome)| *totals.entry(outcome).or_default() += 1);
     run.set_metric("sent", totals.values().sum());
-    run.set_metric("output_stall_ns", ledger.longest_stall(SimTime::ZERO + run.duration()));
+    delays::report(outcomes, run);
     for (outcome, total) in totals.into_iter().rev() {
         let (metrics, description) = outcome.names();
         metrics
@@ -80,47 +93,69 @@ fn report_outcomes(ledger: &Ledger, run: &mut Assessment) {
     }
 }
 
-fn find(ledger: &Ledger, wrong: RangeInclusive<Outcome>) -> Option<String> {
-    let mut found = ledger.outcomes().filter(move |(_, outcome)| wrong.contains(outcome));
+fn find(outcomes: &Outcomes<'_>, wrong: RangeInclusive<Outcome>) -> Option<String> {
+    let mut found = outcomes.all().filter(move |(_, outcome)| wrong.contains(outcome));
     let (id, outcome) = found.next()?;
     Some(format!("record {id} was {}; affected records: {}", outcome.names().1, found.count() + 1))
 }
 
-fn no_loss(ledger: &Ledger, run: &mut Assessment) -> Option<String> {
-    report_outcomes(ledger, run);
-    if !ledger.guarantees.no_loss {
+fn no_loss(outcomes: &Outcomes<'_>, run: &mut Assessment) -> Option<String> {
+    report_outcomes(outcomes, run);
+    if !outcomes.ledger.setup.no_loss {
         run.unchecked(
             &["no_loss"],
             "`acks`, `auto.offset.reset` or the sink's guarantee allows loss",
         );
         return None;
     }
-    find(ledger, Outcome::LostInOutput..=Outcome::LostInInput)
+    find(outcomes, Outcome::LostInOutput..=Outcome::LostInInput)
 }
 
-fn no_duplicates(ledger: &Ledger, run: &mut Assessment) -> Option<String> {
-    if !ledger.guarantees.no_duplicates {
+fn no_duplicates(outcomes: &Outcomes<'_>, run: &mut Assessment) -> Option<String> {
+    if !outcomes.ledger.setup.no_duplicates {
         run.unchecked(&["no_duplicates"], "it requires a transactional job and `read_committed`");
         return None;
     }
-    find(ledger, Outcome::DuplicatedByJob..=Outcome::DuplicatedByProducer)
+    find(outcomes, Outcome::DuplicatedByJob..=Outcome::DuplicatedByProducer)
 }
 
-fn exact_counts(ledger: &Ledger, run: &mut Assessment) -> Option<String> {
-    let excess = |count: &Count| count.reported.saturating_sub(count.read);
-    let deficit = |count: &Count| count.delivered.saturating_sub(count.reported);
-    if ledger.guarantees.has_counts {
-        run.set_metric("overcounted", ledger.counts.values().map(excess).sum());
-        run.set_metric("undercounted", ledger.counts.values().map(deficit).sum());
+/// The sum by which the counts are too low, if they must also include the lost records.
+fn undercount(outcomes: &Outcomes<'_>) -> u64 {
+    let mut counts = outcomes.ledger.counts.clone();
+    for (id, record, item) in outcomes.ledger.items() {
+        if outcomes.of_item(id, record, item).0 >= Outcome::LostInOutput {
+            counts.entry(item.row).or_default().delivered += 1;
+        }
+    }
+    counts.values().map(deficit).sum()
+}
+
+fn excess(count: &Count) -> u64 {
+    count.reported.saturating_sub(count.read)
+}
+
+fn deficit(count: &Count) -> u64 {
+    count.delivered.saturating_sub(count.reported)
+}
+
+fn exact_counts(outcomes: &Outcomes<'_>, run: &mut Assessment) -> Option<String> {
+    let Ledger { setup, counts, .. } = outcomes.ledger;
+    if setup.has_counts {
+        run.set_metric("overcounted", counts.values().map(excess).sum());
+        run.set_metric("undercounted", undercount(outcomes));
     } else {
         run.unchecked(&["overcounted", "undercounted"], "the job does not count");
     }
-    if !ledger.guarantees.exact_counts {
+    if !setup.exact_counts {
         run.unchecked(&["exact_counts"], "the settings do not promise exact counts");
         return None;
     }
-    let ((key, _), count) =
-        ledger.counts.iter().find(|(_, count)| excess(count) + deficit(count) > 0)?;
+    let wrong = counts.iter().find(|(_, count)| excess(count) + deficit(count) > 0);
+    if wrong.is_none() && run.metric("undercounted") > 0 {
+        // Whether the settings permit the loss is for `no_loss` to decide.
+        run.unchecked(&["exact_counts"], "counts are too low, because records were lost");
+    }
+    let ((key, _), count) = wrong?;
     let Count { reported, delivered, read } = count;
     Some(format!(
         "key {key} has the count {reported}, but the job read {read} of its records and delivered {delivered}"

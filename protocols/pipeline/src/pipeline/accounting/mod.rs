@@ -1,34 +1,48 @@
 //! End-to-end accounting. When a run ends, every record has exactly one outcome.
 
 mod checks;
+mod delays;
 mod ledger;
+mod outcomes;
 mod replication;
 
-use rehearsal_protocols_messaging::kafka;
+use rehearsal_protocols_messaging::kafka::checks::shared::warn_of_limits;
+use rehearsal_protocols_messaging::kafka::{self, Offsets};
+use rehearsal_protocols_streaming::dataflow::restarts::warn_of_restart_loop;
 use rehearsal_sim::assessment::{Assessment, JobStatus};
 use rehearsal_sim::kinds;
+use rehearsal_sim::protocol::NodeId;
 
 pub(super) use checks::INVARIANTS;
 
 use super::Config;
-use super::job::{Items, Row};
+use super::job::{Items, Results, Row};
+use super::settings::Engine;
 
-/// The properties that the settings promise.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub(crate) struct Guarantees {
+/// The properties that the settings promise, and what else the accounting needs to know about them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(crate) struct Setup {
     pub(super) no_loss: bool,
     pub(super) no_duplicates: bool,
     pub(super) exact_counts: bool,
     pub(super) has_counts: bool,
+    pub(super) is_read_committed: bool,
+    pub(super) partitions: u16,
+    /// Whether the job commits input offsets before it has processed the records.
+    pub(super) buffers_input: bool,
+    /// The node that holds such records only in memory.
+    pub(super) volatile_blocks: Option<NodeId>,
+    pub(super) job_nodes: Vec<NodeId>,
 }
 
 #[derive(Clone, Debug)]
 pub(crate) enum Event {
     Kafka(kafka::Event),
-    ProducerStarted(Guarantees),
+    ProducerStarted(Setup),
     /// `rows` has the row in which each of the record's items must be counted.
     InputSent {
         id: u64,
+        partition: Option<u16>,
         rows: Vec<Row>,
     },
     InputAcked {
@@ -50,7 +64,7 @@ pub(crate) enum Event {
     ResultsConsumed {
         partition: u16,
         offset: u64,
-        results: Items<kafka::Record>,
+        results: Results,
     },
     #[expect(dead_code, reason = "traces print the field")]
     SnapshotTaken {
@@ -62,7 +76,12 @@ pub(crate) enum Event {
     },
     BatchPlanned,
     /// A checkpoint, commit or batch is complete.
-    JobCommitted,
+    JobCommitted {
+        /// The input offsets, unless they are committed to Kafka.
+        offsets: Offsets,
+        /// The items whose results it covers; `None` for all that were written so far.
+        written: Option<Items<u64>>,
+    },
 }
 kinds!(Event {
     in Kafka(kafka::Event),
@@ -101,9 +120,13 @@ pub(super) const METRICS: &[&str] = &[
     "latency_p50_ns",
     "latency_p99_ns",
     "output_stall_ns",
+    "input_lag_max",
+    "output_lag_max",
+    "consumer_lag_max",
     "job_commits",
     "commit_ms_max",
     "job_restarts",
+    "consecutive_restarts_max",
     "jobs_failed",
     "sink_commits_failed",
     "restored_records",
@@ -122,6 +145,7 @@ pub(super) const KEY_FIGURES: &[(&str, &str)] = &[
     ("latency_p50_ns", "p50 end-to-end latency"),
     ("latency_p99_ns", "p99 end-to-end latency"),
     ("output_stall_ns", "longest output stall"),
+    ("input_lag_max", "largest input lag"),
     ("job_commits", "checkpoints or commits"),
 ];
 
@@ -135,13 +159,40 @@ pub(super) fn assess(config: &Config, run: &mut Assessment) {
             && config.input.due(count.saturating_sub(1)) < run.duration();
         run.job(if is_drained { JobStatus::Finished } else { JobStatus::Unfinished });
     }
-    if run.metric("latency_p99_ns") == 0 {
-        run.unchecked(&["latency_p50_ns", "latency_p99_ns"], "no latency was measured");
-    }
+    warn_of_restart_loop(run);
     if run.metric("sent") == 0 {
         run.warn("no record was sent");
         run.unchecked(METRICS, "no record was sent");
     }
     run.warn_of("overcounted", "overcounted");
     run.warn_of("undercounted", "undercounted");
+    warn_of_limits(run);
+    warn_of_engine_limits(config, run);
+}
+
+/// Adds the cases to the headline in which the real engine would have given another result.
+fn warn_of_engine_limits(config: &Config, run: &mut Assessment) {
+    let (cost, latency) = (config.job.cost.0, run.metric("latency_p50_ns").unsigned_abs());
+    let poll = u64::from(config.consumer.max_poll_records) * config.job.split;
+    let limits = [
+        (
+            config.engine == Engine::Spark
+                && !config.spark.receiver
+                && run.metric("lost_in_input") > 0,
+            "the job continued after input was lost, where Spark's `failOnDataLoss` can stop it",
+        ),
+        (
+            config.engine == Engine::KafkaStreams
+                && run.metric("transactions_timed_out") > 0
+                && cost.saturating_mul(poll) > config.streams.transaction_timeout.span().0,
+            "commits wait for the end of a poll, where Kafka Streams commits between records",
+        ),
+        (
+            (1..cost).contains(&latency),
+            "the latency omits `job.cost`, because results are sent before their processing ends",
+        ),
+    ];
+    for (_, text) in limits.into_iter().filter(|(is_reached, _)| *is_reached) {
+        run.warn(&format!("model limit: {text}"));
+    }
 }

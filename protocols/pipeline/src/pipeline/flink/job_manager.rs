@@ -78,6 +78,8 @@ impl JobManager {
                 (0..fx.config().flink.parallelism).map(|index| self.workers.place(index));
             let Some(workers) = placement.collect() else { return };
             fx.count("job_restarts", (self.metadata.attempt > 0).into());
+            let restarts = self.metadata.attempt + 1 - self.metadata.checkpointed_in.max(1);
+            fx.gauge("consecutive_restarts", restarts.cast_signed());
             self.metadata.attempt += 1;
             self.persist(fx);
             let Metadata { attempt, snapshots, .. } = self.metadata.clone();
@@ -141,9 +143,14 @@ impl JobManager {
         let snapshots = snapshots.values().cloned().collect();
         self.stage("complete", fx);
         (self.metadata.snapshots, self.pending) = (snapshots, None);
+        self.metadata.checkpointed_in = self.metadata.attempt;
         self.persist(fx);
         fx.count("job_commits", 1);
-        fx.note_synced(Event::JobCommitted);
+        let snapshots = || self.metadata.snapshots.iter();
+        fx.note_synced(Event::JobCommitted {
+            offsets: snapshots().flat_map(|one| one.source.offsets.clone()).collect(),
+            written: Some(snapshots().flat_map(|one| &one.sink.written).copied().collect()),
+        });
         self.broadcast(
             &Message::CheckpointComplete { attempt: self.metadata.attempt, checkpoint },
             fx,

@@ -49,6 +49,8 @@ pub(crate) struct Metadata {
     attempt: u64,
     /// The last completed checkpoint, by subtask. Empty before the first.
     snapshots: Vec<Arc<Snapshot>>,
+    /// The attempt that completed it.
+    checkpointed_in: u64,
     has_failed: bool,
 }
 

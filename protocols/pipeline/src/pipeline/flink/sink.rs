@@ -35,6 +35,8 @@ pub(super) struct SinkState {
     /// The first transaction after the checkpoint.
     next: TransactionalId,
     committables: Vec<Committable>,
+    /// For the accounting: the items that were written since the previous checkpoint.
+    pub(super) written: Vec<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -126,6 +128,7 @@ impl KafkaSink {
         if delivery != Delivery::None && !clients.is_flushed(self.writer) {
             return None;
         }
+        let writer = self.writer;
         if delivery == Delivery::ExactlyOnce && self.has_written {
             let producer = clients.producer_id(self.writer)?;
             self.prepared.push((Committable { checkpoint, id: self.id, producer }, self.writer));
@@ -139,6 +142,7 @@ impl KafkaSink {
         let open = self.committing.iter().chain(&self.prepared);
         Some(SinkState {
             next: self.id,
+            written: clients.take_written(writer).to_vec(),
             committables: open.map(|(committable, _)| *committable).collect(),
         })
     }

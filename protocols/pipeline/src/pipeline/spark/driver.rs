@@ -163,10 +163,15 @@ impl Driver {
         gauge_ms("commit_ms", fx.now().since(self.started.take().unwrap_or(fx.now())), fx);
         self.logs.states = states;
         self.logs.committed += 1;
-        self.logs.planned.pop_front();
+        let maps = self.logs.planned.pop_front().map(|batch| batch.maps).unwrap_or_default();
+        let end = |task: &Arc<Task>| match &**task {
+            Task::MapRange(partition, range) => Some((*partition, range.end)),
+            _ => None,
+        };
+        let offsets = maps.iter().filter_map(end).collect();
         self.persist(fx);
         fx.count("job_commits", 1);
-        fx.note_synced(Event::JobCommitted);
+        fx.note_synced(Event::JobCommitted { offsets, written: None });
         self.attempts.clear();
         self.oldest_id = self.next_id;
         fx.all(Role::Worker)

@@ -101,6 +101,8 @@ impl Executor {
                 results.extend(state.advance(State::end_batch, *max_time, fx));
                 let writer = *self.writer.get_or_insert_with(|| self.clients.open_writer(None, fx));
                 self.clients.emit(writer, results, fx);
+                // A batch covers all earlier writes, so the driver needs no list of them.
+                self.clients.take_written(writer);
                 Some(Phase::Flushing(Arc::new(state)))
             }
             (_, Phase::Flushing(state)) => {

@@ -31,6 +31,8 @@ pub(crate) struct Instance {
     stores: SortedMap<u16, Store>,
     uncommitted: Offsets,
     is_commit_due: bool,
+    /// Restarts since the last commit.
+    restarts: i64,
     /// The commit in progress and its start. Processing pauses meanwhile.
     commit: Option<(Commit, LocalTime)>,
 }
@@ -86,6 +88,7 @@ impl Instance {
             stores,
             uncommitted,
             is_commit_due: false,
+            restarts: 0,
             commit: None,
         };
         instance.update_stores(fx);
@@ -96,6 +99,8 @@ impl Instance {
     /// Discards all uncommitted work and rejoins the group, as after a `TaskMigratedException`.
     fn rejoin(&mut self, fx: &mut Fx<'_>) {
         fx.count("job_restarts", 1);
+        self.restarts += 1;
+        fx.gauge("consecutive_restarts", self.restarts);
         self.clients.close_reader(Some(self.reader), fx);
         self.clients.close_writer(self.writer, fx);
         (self.reader, self.writer) = connect(&mut self.clients, fx);
@@ -190,7 +195,9 @@ impl Instance {
         if let Some((_, started)) = self.commit.take() {
             gauge_ms("commit_ms", fx.now().since(started), fx);
             fx.count("job_commits", 1);
-            fx.note(Event::JobCommitted);
+            self.restarts = 0;
+            let written = Some(self.clients.take_written(self.writer));
+            fx.note(Event::JobCommitted { offsets: Offsets::new(), written });
         }
     }
 

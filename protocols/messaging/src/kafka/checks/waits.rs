@@ -1,0 +1,104 @@
+//! Measures stalls, and the latency of records that never arrived.
+
+use rehearsal_sim::assessment::Assessment;
+use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sort::CompactSort;
+use rehearsal_sim::sorted::SortedMap;
+use rehearsal_sim::time::{SimTime, Span};
+
+/// When records waited for one partition, and when it delivered a new one.
+#[derive(Debug, Default)]
+pub struct Waits {
+    periods: Vec<(SimTime, SimTime)>,
+    deliveries: Vec<SimTime>,
+}
+
+impl Waits {
+    /// Adds a record. Its wait ends with its delivery, its loss or failure, or the end of the run.
+    pub fn add(&mut self, from: SimTime, until: SimTime, is_delivered: bool) {
+        if is_delivered && self.deliveries.last() != Some(&until) {
+            self.deliveries.push(until);
+        }
+        match self.periods.last_mut() {
+            Some(last) if (last.0..=last.1).contains(&from) => last.1 = last.1.max(until),
+            _ => self.periods.push((from, until.max(from))),
+        }
+    }
+
+    /// The longest time without a delivery in which some record always waited, and the length of
+    /// such a stall that lasts until `end`.
+    pub fn stalls(mut self, end: SimTime) -> (Span, Span) {
+        self.periods.compact_sort_by_key(|period| period.0);
+        self.deliveries.compact_sort_by_key(|at| *at);
+        let mut deliveries = self.deliveries.into_iter().peekable();
+        let (mut start, mut reached, mut longest) = (SimTime::ZERO, SimTime::ZERO, Span::ZERO);
+        for (from, until) in self.periods {
+            if from > reached {
+                start = from;
+            }
+            reached = reached.max(until);
+            while let Some(at) = deliveries.next_if(|at| *at <= reached) {
+                (longest, start) = (longest.max(at.since(start)), at);
+            }
+            longest = longest.max(reached.since(start));
+        }
+        (longest, if reached == end { end.since(start) } else { Span::ZERO })
+    }
+}
+
+/// The times at which each node's process stopped.
+#[derive(Debug, Default)]
+pub struct Crashes(SortedMap<NodeId, Vec<SimTime>>);
+
+impl Crashes {
+    /// Adds a crash.
+    pub fn add(&mut self, node: NodeId, at: SimTime) {
+        self.0.entry(node).or_default().push(at);
+    }
+
+    /// A node's crashes at or after a time.
+    pub fn since(&self, node: NodeId, time: SimTime) -> &[SimTime] {
+        let all = self.0.get(&node).map_or(&[][..], Vec::as_slice);
+        &all[all.partition_point(|at| *at < time)..]
+    }
+}
+
+/// Raises the latency percentiles to the lower bounds that the `ages` of waiting records imply.
+/// Without this, a consumer that stops would improve them.
+pub fn bound_latency(run: &mut Assessment, delivered: u64, mut ages: Vec<Span>) {
+    const PERCENTILES: [(&str, u64); 2] = [("latency_p50_ns", 2), ("latency_p99_ns", 100)];
+    if delivered == 0 {
+        return run.unchecked(&PERCENTILES.map(|(name, _)| name), "no latency was measured");
+    }
+    ages.compact_sort_by_key(|age| *age);
+    for (name, one_in) in PERCENTILES {
+        let slower =
+            usize::try_from((delivered + ages.len() as u64) / one_in).unwrap_or(usize::MAX);
+        if let Some(age) = ages.iter().nth_back(slower) {
+            run.set_metric(name, age.0.max(run.metric(name).unsigned_abs()));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn stalls(records: &[(u64, u64, bool)]) -> (u64, u64) {
+        let mut waits = Waits::default();
+        for (from, until, is_delivered) in records {
+            waits.add(SimTime(*from), SimTime(*until), *is_delivered);
+        }
+        let (longest, open) = waits.stalls(SimTime(100));
+        (longest.0, open.0)
+    }
+
+    #[test]
+    fn a_stall_ends_with_a_delivery_or_when_nothing_waits() {
+        assert_eq!(stalls(&[(10, 40, true), (60, 65, true)]), (30, 0));
+        assert_eq!(stalls(&[(10, 90, true), (20, 30, true), (25, 70, true)]), (40, 0));
+        assert_eq!(stalls(&[(30, 50, true), (10, 20, false), (15, 35, false)]), (40, 0));
+        assert_eq!(stalls(&[(10, 20, false), (30, 45, false)]), (15, 0));
+        assert_eq!(stalls(&[(10, 70, true), (20, 100, false)]), (60, 30));
+    }
+}

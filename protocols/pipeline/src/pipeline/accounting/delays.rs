@@ -1,0 +1,77 @@
+//! Lag, stalls and restart loops.
+
+use rehearsal_protocols_messaging::kafka::Partitioner;
+use rehearsal_protocols_messaging::kafka::checks::shared::{Waits, bound_latency};
+use rehearsal_sim::assessment::Assessment;
+use rehearsal_sim::sorted::SortedMap;
+use rehearsal_sim::time::{SimTime, Span};
+
+use super::outcomes::{Outcome, Outcomes};
+use crate::pipeline::config::{INPUT, OUTPUT, REPARTITION};
+
+/// What can stall: the whole pipeline, or one partition of its input or output.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Scope {
+    All,
+    Input(u16),
+    Output(u16),
+}
+
+pub(super) fn report(outcomes: &Outcomes<'_>, run: &mut Assessment) {
+    report_stalls(outcomes, run);
+    let (mut input, mut output) = (0, 0);
+    for (id, log) in outcomes.ledger.logs.iter() {
+        match id.topic {
+            INPUT | REPARTITION => input = input.max(log.max_commit_lag),
+            OUTPUT => output = output.max(log.max_lag),
+            _ => {}
+        }
+    }
+    run.set_metric("input_lag_max", input);
+    run.set_metric("output_lag_max", output);
+    run.set_metric("consumer_lag_max", input.max(output));
+    let counted = run.metric("consecutive_restarts_max").unsigned_abs();
+    run.set_metric("consecutive_restarts_max", counted.max(crash_loop(outcomes)));
+}
+
+fn report_stalls(outcomes: &Outcomes<'_>, run: &mut Assessment) {
+    let (ledger, end) = (outcomes.ledger, outcomes.end);
+    let (mut scopes, mut ages, mut delivered) = (SortedMap::<_, Waits>::new(), Vec::new(), 0);
+    for (id, record, item) in ledger.items() {
+        let (outcome, until) = outcomes.of_item(id, record, item);
+        if matches!(outcome, Outcome::Late | Outcome::InOpenWindow) {
+            continue;
+        }
+        delivered += u64::from(item.consumed.is_some());
+        ages.extend((until == end && item.consumed.is_none()).then(|| end.since(record.sent)));
+        let output = Partitioner::Murmur2Random.partition(item.row.0, ledger.setup.partitions);
+        let scopes_of_item =
+            [Some(Scope::All), record.partition.map(Scope::Input), Some(Scope::Output(output))];
+        for scope in scopes_of_item.into_iter().flatten() {
+            scopes.entry(scope).or_default().add(record.sent, until, item.consumed.is_some());
+        }
+    }
+    let longest = scopes.into_values().map(|waits| waits.stalls(end).0).max();
+    run.set_metric("output_stall_ns", longest.unwrap_or(Span::ZERO).0);
+    bound_latency(run, delivered, ages);
+}
+
+/// The most crashes of one of the job's processes between two commits, once the input has begun. A
+/// process cannot count these itself.
+fn crash_loop(outcomes: &Outcomes<'_>) -> u64 {
+    let (ledger, mut most) = (outcomes.ledger, 0);
+    let mut sent = ledger.items().map(|(_, record, _)| record.sent).peekable();
+    let begins = std::iter::once(SimTime::ZERO).chain(ledger.commits.iter().copied());
+    let ends = ledger.commits.iter().copied().chain([outcomes.end]);
+    for (begin, end) in begins.zip(ends) {
+        // An idle job does not commit, so crashes count only after new input.
+        while sent.next_if(|at| *at < begin).is_some() {}
+        let is_behind = end == outcomes.end && outcomes.has_backlog();
+        let Some(first) = is_behind.then_some(begin).or(sent.peek().copied()) else { continue };
+        for node in &ledger.setup.job_nodes {
+            let crashes = outcomes.crashes.since(*node, first);
+            most = most.max(crashes.partition_point(|at| *at < end));
+        }
+    }
+    most as u64
+}
