@@ -246,11 +246,7 @@ impl<T> Logs<T> {
     /// Applies a broker's event.
     pub fn read(&mut self, event: &Event, now: SimTime, keep: impl Fn(&Record) -> T) {
         match &event.0 {
-            Observed::Appended(id, batch) if id.is_internal() => {
-                if batch.extent.epoch >= self.partition(*id).leader_epoch {
-                    self.read_offsets(batch);
-                }
-            }
+            Observed::Appended(id, batch) if id.is_internal() => self.read_offsets(*id, batch),
             Observed::Appended(id, batch) => {
                 let marker = marker(batch);
                 let producer =
@@ -290,7 +286,10 @@ impl<T> Logs<T> {
         }
     }
 
-    fn read_offsets(&mut self, batch: &Batch) {
+    fn read_offsets(&mut self, id: TopicPartition, batch: &Batch) {
+        if batch.extent.epoch < self.partition(id).leader_epoch {
+            return;
+        }
         let committed = match (&batch.body, batch.producer) {
             (Body::Offsets(_, offsets), None) => Some(offsets.clone()),
             (Body::Offsets(_, offsets), Some(producer)) => {
