@@ -20,6 +20,7 @@ use crate::workload::{Consumer, Reply, Request};
 /// The period at the end of a run in which the first client reads from every server.
 pub(crate) const FINAL_READS: Span = Span::secs(3);
 const FINAL_READ_RETRY: Span = Span::millis(100);
+const FINAL_POLL_INTERVAL: Span = Span::millis(500);
 /// The error codes `not-supported`, `malformed-request` and `crash`. Maelstrom's libraries return the
 /// last for any exception.
 const DEFECTS: [u64; 3] = [10, 12, 13];
@@ -41,6 +42,7 @@ pub(crate) struct Client {
     consumer: Consumer,
     /// The servers that have not answered the final read.
     unread: Vec<NodeId>,
+    has_rewound: bool,
 }
 
 impl Client {
@@ -48,9 +50,12 @@ impl Client {
         let session = Session::current();
         let index = fx.me().0 - session.servers;
         if index == 0 && session.workload.has_final_reads() {
+            // A long log may need many polls, so they also use the recovery period.
+            let is_log = session.workload == Workload::Kafka;
+            let period = FINAL_READS + if is_log { session.config.recovery } else { Span::ZERO };
             fx.arm(
                 Timer::FinalReads,
-                Span((session.duration - FINAL_READS).0.saturating_sub(fx.now().0)),
+                Span((session.duration - period).0.saturating_sub(fx.now().0)),
             );
         }
         Client {
@@ -61,6 +66,7 @@ impl Client {
             queue: VecDeque::new(),
             consumer: Consumer::default(),
             unread: (0..session.servers).map(NodeId).collect(),
+            has_rewound: false,
             session,
         }
     }
@@ -75,6 +81,9 @@ impl Client {
                 }
             }
             Input::Timer(Timer::Timeout(id)) => self.complete(id, Outcome::Unknown, fx),
+            Input::Timer(Timer::FinalReads) if self.session.workload == Workload::Kafka => {
+                self.poll_all(fx);
+            }
             Input::Timer(Timer::FinalReads) if !self.unread.is_empty() => {
                 for server in self.unread.clone() {
                     self.send(Pending { call: None, server, request: Request::Read }, fx);
@@ -84,10 +93,31 @@ impl Client {
             _ => {}
         }
         // A Kafka request depends on the replies before it.
-        if (self.session.workload != Workload::Kafka || self.pending.is_empty())
+        if (self.session.workload != Workload::Kafka
+            || self.pending.values().all(|sent| sent.call.is_none()))
             && let Some((call, request)) = self.queue.pop_front()
         {
             self.invoke(call, request, fx);
+        }
+    }
+
+    /// Polls every server from where its earlier polls ended and, after the recovery period, from the
+    /// start of each log.
+    fn poll_all(&mut self, fx: &mut Fx<'_>) {
+        if !self.has_rewound && fx.now().0 >= (self.session.duration - FINAL_READS).0 {
+            self.has_rewound = true;
+            self.session.final_polls.borrow_mut().rewind();
+        }
+        (0..self.session.servers).for_each(|server| self.final_poll(NodeId(server), fx));
+        fx.arm(Timer::FinalReads, FINAL_POLL_INTERVAL);
+    }
+
+    fn final_poll(&mut self, server: NodeId, fx: &mut Fx<'_>) {
+        let request = self.session.final_polls.borrow().request(server);
+        let is_waiting =
+            self.pending.values().any(|sent| sent.call.is_none() && sent.server == server);
+        if let Some(request) = request.filter(|_| !is_waiting) {
+            self.send(Pending { call: None, server, request }, fx);
         }
     }
 
@@ -100,7 +130,10 @@ impl Client {
             self.next_server = if next < servers { next } else { self.index % servers };
         }
         self.consumer.prepare(&mut request);
-        fx.note(Event::Invoked(call, request.clone()));
+        if let Request::Send { key, .. } = request {
+            self.session.final_polls.borrow_mut().add_key(key);
+        }
+        fx.note(Event::Invoked(call, server, request.clone()));
         self.send(Pending { call: Some(call), server, request }, fx);
     }
 
@@ -138,17 +171,22 @@ impl Client {
 
     fn complete(&mut self, id: u64, outcome: Outcome<Reply>, fx: &mut Fx<'_>) {
         let Some(Pending { call, server, request }) = self.pending.remove(&id) else { return };
+        let has_advanced = matches!(&outcome, Outcome::Ok(reply)
+            if self.session.final_polls.borrow_mut().advance(server, reply));
         let Some(call) = call else {
             if let Outcome::Ok(reply) = outcome {
                 self.unread.retain(|other| *other != server);
-                fx.note(Event::FinalRead(server, reply));
+                fx.note(Event::FinalRead(server, request, reply));
+            }
+            if has_advanced {
+                self.final_poll(server, fx);
             }
             return;
         };
         let result = match &outcome {
             Outcome::Ok(Reply::Register(reply)) => Outcome::Ok(*reply),
             Outcome::Ok(reply) => {
-                self.consumer.update(&request, reply);
+                self.consumer.update(reply);
                 Outcome::Ok(RegisterReply::Done)
             }
             Outcome::Failed => Outcome::Failed,

@@ -23,8 +23,14 @@ pub(crate) struct Config {
     pub(crate) zero_based_ids: bool,
     /// How long a client waits for a reply.
     pub(crate) timeout: Span,
-    /// For sets, counters and broadcast, the quiet period between `duration` and the final reads.
+    /// Whether an `isolate = "minority"` that recurs without a limit varies in length, isolates each
+    /// server in turn and outlasts the last request.
+    pub(crate) nemesis: bool,
+    /// For sets, counters, broadcast and kafka, the quiet period before the final reads.
     pub(crate) recovery: Span,
+    /// For sets, counters and broadcast, whether servers that are down at the end need no final read,
+    /// and may lose the updates that they acknowledged.
+    pub(crate) survivors_only: bool,
     /// The CPU time after which a step counts as hung. Starting a process may take three times as long.
     pub(crate) step_limit: Span,
     /// The maximum number of steps and messages of all programs in one run. Timers of 1 ms or more
@@ -54,6 +60,11 @@ pub(crate) enum Workload {
 
 impl Workload {
     pub(crate) fn has_final_reads(self) -> bool {
+        self.converges() || self == Self::Kafka
+    }
+
+    /// Whether every server must end with the same value.
+    pub(crate) fn converges(self) -> bool {
         matches!(self, Self::Broadcast | Self::GSet | Self::GCounter | Self::PnCounter)
     }
 
@@ -99,7 +110,9 @@ impl Default for Config {
             topology: Topology::Grid,
             zero_based_ids: false,
             timeout: Span::secs(5),
+            nemesis: false,
             recovery: Span::secs(10),
+            survivors_only: false,
             step_limit: Span::secs(2),
             max_events: 500_000,
             real_time: false,
@@ -149,6 +162,7 @@ impl protocol::Config for Config {
             ("consistency", self.consistency.is_some() && !workload.has_transactions()),
             ("topology", self.topology != default.topology && workload != Workload::Broadcast),
             ("recovery", self.recovery != default.recovery && !workload.has_final_reads()),
+            ("survivors_only", self.survivors_only && !workload.converges()),
         ] {
             if is_ignored {
                 let message = format!("`{key}` has no effect on this workload");

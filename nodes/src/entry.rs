@@ -7,45 +7,72 @@ use rehearsal_sim::check::Explanation;
 use rehearsal_sim::divergence::Divergence;
 use rehearsal_sim::observe::{ObservedRun, Step, Window};
 use rehearsal_sim::plan::{Expect, Plan, Watch};
-use rehearsal_sim::record::{Record, Violation};
+use rehearsal_sim::record::{Record, Violation, ViolationKind};
 use rehearsal_sim::script::Stage;
-use rehearsal_sim::time::SimTime;
+use rehearsal_sim::time::{SimTime, Span};
 
 use crate::client::FINAL_READS;
 use crate::config::{Config, Workload};
 use crate::failure::Failure;
+use crate::lag;
+use crate::nemesis::Nemesis;
 use crate::protocol::Node;
 use crate::session::Session;
-use crate::workload::VALID_HISTORY;
+use crate::workload::{AVAILABLE, VALID_HISTORY};
 
 /// The protocol `maelstrom`. Its servers run the [current](crate::Program::current) program.
 pub static ENTRY: Entry = Entry { run, twins, stage, ..ENGINE };
 
 const ENGINE: Entry = Entry { twins, ..Entry::of::<Node>() };
 
-/// Adds the recovery period and the final reads to a plan, and creates its session.
-fn prepare(plan: &Plan, is_real_time: bool) -> (Plan, Rc<Session>) {
+/// Adds the partitions, the recovery period and the final reads to a plan, and creates its session.
+fn prepare(plan: &Plan, seed: u64, is_real_time: bool) -> (Plan, Rc<Session>) {
     let config: &Config = plan.config.0.downcast_ref().expect("the plan's protocol is maelstrom");
     let mut plan = plan.clone();
+    let workload = config.workload.filter(|_| config.nemesis);
+    let nemesis = workload.and_then(|workload| Nemesis::new(&plan, workload, seed));
+    nemesis.iter().for_each(|nemesis| nemesis.apply(&mut plan));
     if config.workload.is_some_and(Workload::has_final_reads) {
         let end = SimTime(plan.duration.0);
         let by_end = |at: Option<SimTime>| Some(at.unwrap_or(end).min(end));
-        plan.heal = by_end(plan.heal);
+        plan.heal = nemesis.as_ref().map(|nemesis| nemesis.end).or(by_end(plan.heal));
         plan.workload.iter_mut().for_each(|workload| workload.stop = by_end(workload.stop));
         for expectation in &mut plan.expectations {
             if matches!(expectation.expect, Expect::ThroughputAtLeast { .. }) {
                 expectation.during.get_or_insert((SimTime::ZERO, end));
             }
         }
-        plan.duration = plan.duration + config.recovery + FINAL_READS;
+        let quiet_from = plan.heal.map_or(end, |heal| heal.max(end));
+        plan.duration = Span(quiet_from.0) + config.recovery + FINAL_READS;
     }
-    let session = Session::new(&plan, config, is_real_time);
+    let session = Session::new(&plan, config, nemesis, is_real_time);
     (plan, session)
 }
 
 fn attempt(plan: &Plan, seed: u64, watch: &Watch, is_real_time: bool) -> (Record, Rc<Session>) {
-    let (plan, session) = prepare(plan, is_real_time);
-    (session.enter(|| (ENGINE.run)(&plan, seed, watch)), session)
+    let (plan, session) = prepare(plan, seed, is_real_time);
+    let mut record = session.enter(|| (ENGINE.run)(&plan, seed, watch));
+    adjust(&mut record, &session);
+    (record, session)
+}
+
+/// Corrects what the engine cannot know: the origin of each partition, and that `available` is not a
+/// safety property.
+fn adjust(record: &mut Record, session: &Session) {
+    if let Some(nemesis) = &session.nemesis {
+        record.strikes.iter_mut().for_each(|strike| nemesis.restore(strike));
+    }
+    let has_lagged = session.pacer.lagged_badly(Span(record.head.virtual_ns));
+    let failure = session.failure.get().map(|(failure, _)| failure);
+    let timing = failure.filter(|failure| has_lagged && failure.depends_on_timing());
+    for violation in &mut record.head.violations {
+        if violation.property == timing.map_or(AVAILABLE, Failure::property) {
+            violation.kind = ViolationKind::Liveness;
+        }
+    }
+    if has_lagged {
+        lag::withhold_verdict(&mut record.head, session.pacer.lag());
+    }
 }
 
 fn real_time_reason(session: &Session) -> Option<String> {
@@ -105,12 +132,14 @@ fn twins(plan: &Plan, seed: u64, watch: &Watch) -> Result<Record, Box<Divergence
 }
 
 fn observed_run(plan: &Plan, seed: u64, watch: &Watch, window: Window) -> (Record, Vec<Step>) {
-    let (plan, session) = prepare(plan, false);
+    let (plan, session) = prepare(plan, seed, false);
     let stop_when_idle = window.stop_when_idle && !session.workload.has_final_reads();
-    session.enter(|| {
+    let (mut record, steps) = session.enter(|| {
         let run = (ENGINE.stage)(&plan).observed_run().expect("the engine records steps");
         run(&plan, seed, watch, Window { stop_when_idle, ..window })
-    })
+    });
+    adjust(&mut record, &session);
+    (record, steps)
 }
 
 fn stage(_: &Plan) -> Box<dyn Stage + '_> {

@@ -30,6 +30,11 @@ impl Failure {
         }
     }
 
+    /// Whether the failure is a missed deadline or an exceeded limit, which a lag can cause.
+    pub(crate) fn depends_on_timing(&self) -> bool {
+        matches!(self, Failure::Hung(_) | Failure::Silent(_) | Failure::Flooded(_))
+    }
+
     pub(crate) fn describe(&self, node: &str) -> String {
         match self {
             Failure::Exited(text) | Failure::Invalid(text) => format!("{node} {text}"),

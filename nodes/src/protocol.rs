@@ -18,7 +18,9 @@ use crate::failure::{ALIVE, Failure, PROTOCOL, RESPONSIVE, excerpt};
 use crate::message::{Kind, Message};
 use crate::server::Server;
 use crate::session::Session;
-use crate::workload::{Api, Checker, Reply, Request, VALID_HISTORY};
+use crate::workload::{
+    AVAILABLE, Api, Availability, Checker, PARTIAL_OUTAGE, Reply, Request, VALID_HISTORY,
+};
 
 pub(crate) type Fx<'a> = Effects<'a, Node>;
 
@@ -59,9 +61,9 @@ pub(crate) enum Timer {
 kinds!(Timer { Wake, HealthCheck, Timeout, FinalReads });
 
 pub(crate) enum Event {
-    Invoked(CallId, Request),
+    Invoked(CallId, NodeId, Request),
     Completed(CallId, Outcome<Reply>),
-    FinalRead(NodeId, Reply),
+    FinalRead(NodeId, Request, Reply),
     Failed(NodeId, Failure),
 }
 kinds!(Event { Invoked, Completed, FinalRead, Failed });
@@ -69,9 +71,9 @@ kinds!(Event { Invoked, Completed, FinalRead, Failed });
 impl fmt::Debug for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&excerpt(&match self {
-            Event::Invoked(call, request) => format!("Invoked #{}: {request:?}", call.0),
+            Event::Invoked(call, _, request) => format!("Invoked #{}: {request:?}", call.0),
             Event::Completed(call, outcome) => format!("Completed #{}: {outcome:?}", call.0),
-            Event::FinalRead(server, reply) => format!("FinalRead of {server:?}: {reply:?}"),
+            Event::FinalRead(server, _, reply) => format!("FinalRead of {server:?}: {reply:?}"),
             Event::Failed(server, failure) => format!("Failed: {server:?}, {}", failure.property()),
         }))
     }
@@ -136,9 +138,21 @@ impl Protocol for Node {
             citation: GUIDE,
             new: |_| Box::new(Health(PROTOCOL)),
         },
+        Invariant {
+            name: AVAILABLE,
+            sentence: "During a long partition of the nemesis, every server of a set, counter or \
+                       broadcast serves reads, and the majority of lin-kv serves every key.",
+            citation: GUIDE,
+            new: |_| Box::new(Availability::default()),
+        },
     ];
-    const METRICS: &'static [&'static str] =
-        &["server_messages", "service_requests", "host_dependent", "real_time_lag_ns"];
+    const METRICS: &'static [&'static str] = &[
+        "server_messages",
+        "service_requests",
+        "host_dependent",
+        "real_time_lag_ns",
+        PARTIAL_OUTAGE,
+    ];
     const KEY_FIGURES: &'static [(&'static str, &'static str)] = &[
         ("server_messages", "messages between servers"),
         ("real_time_lag_ns", "lag behind the real clock"),
@@ -191,8 +205,13 @@ impl Protocol for Node {
         run.set_metric("host_dependent", u64::from(was_killed || session.is_real_time));
         if session.is_real_time {
             run.warn("not repeatable: the program ran in real time");
-            let lag = u64::try_from(session.lag.get().as_nanos()).unwrap_or(u64::MAX);
-            run.set_metric("real_time_lag_ns", lag);
+            run.set_metric("real_time_lag_ns", session.pacer.lag().0);
+        }
+        if session.pacer.lagged_badly(run.elapsed()) {
+            run.warn("the simulation lagged far behind the real clock");
+        }
+        if session.nemesis.as_ref().is_some_and(|nemesis| nemesis.partitions.is_empty()) {
+            run.warn("the run is too short for a partition");
         }
         session.first_error.get().inspect(|error| run.warn(error));
         if session.workload == Workload::LinKv {

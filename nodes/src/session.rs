@@ -3,23 +3,21 @@
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::rc::Rc;
-use std::thread;
-use std::time::{Duration, Instant};
 
 use rehearsal_sim::check::Explanation;
 use rehearsal_sim::plan::Plan;
 use rehearsal_sim::protocol::NodeId;
-use rehearsal_sim::time::{LocalTime, Span};
+use rehearsal_sim::time::Span;
 
 use crate::Program;
 use crate::config::{Config, Workload};
 use crate::failure::Failure;
+use crate::lag::Pacer;
 use crate::message::Kind;
+use crate::nemesis::Nemesis;
 use crate::process::Driver;
 use crate::services::{self, Services};
-
-/// The simulation catches up with the real clock by at most this much.
-const MAX_CATCH_UP: Duration = Duration::from_millis(10);
+use crate::workload::FinalPolls;
 
 thread_local! {
     static CURRENT: RefCell<Option<Rc<Session>>> = const { RefCell::new(None) };
@@ -33,6 +31,10 @@ pub(crate) struct Session {
     pub(crate) servers: u32,
     pub(crate) clients: u32,
     pub(crate) duration: Span,
+    pub(crate) nemesis: Option<Nemesis>,
+    /// Whether the plan has faults besides the partitions of the nemesis.
+    pub(crate) has_other_faults: bool,
+    pub(crate) final_polls: RefCell<FinalPolls>,
     /// One per server; `None` while it is down.
     pub(crate) drivers: RefCell<Vec<Option<Driver>>>,
     /// Kept here so that the data survives a crash of the service node.
@@ -44,14 +46,17 @@ pub(crate) struct Session {
     pub(crate) counterexample: OnceCell<Explanation>,
     /// The first error reply that indicates a defect in the program.
     pub(crate) first_error: OnceCell<String>,
-    /// How far the simulation has fallen behind the real clock.
-    pub(crate) lag: Cell<Duration>,
-    /// The latest simulated time, and the real time that corresponds to it.
-    paced: Cell<Option<(LocalTime, Instant)>>,
+    pub(crate) pacer: Pacer,
 }
 
 impl Session {
-    pub(crate) fn new(plan: &Plan, config: &Config, is_real_time: bool) -> Rc<Session> {
+    pub(crate) fn new(
+        plan: &Plan,
+        config: &Config,
+        nemesis: Option<Nemesis>,
+        is_real_time: bool,
+    ) -> Rc<Session> {
+        let partitions = nemesis.as_ref().map_or(0, |nemesis| nemesis.partitions.len());
         let count = |role| plan.nodes.iter().map(|node| u32::from(node.role == role)).sum();
         Rc::new(Session {
             program: Program::current(),
@@ -61,14 +66,16 @@ impl Session {
             servers: count(0),
             clients: count(1),
             duration: plan.duration,
+            nemesis,
+            has_other_faults: plan.faults.len() > partitions,
+            final_polls: RefCell::default(),
             drivers: RefCell::new((0..count(0)).map(|_| None).collect()),
             services: RefCell::default(),
             events: Cell::default(),
             failure: OnceCell::new(),
             counterexample: OnceCell::new(),
             first_error: OnceCell::new(),
-            lag: Cell::default(),
-            paced: Cell::default(),
+            pacer: Pacer::default(),
         })
     }
 
@@ -107,15 +114,9 @@ impl Session {
         (self.server_id(server) == dest).then_some((server, Kind::Peer))
     }
 
-    /// Sleeps until the real clock reaches `now`.
-    pub(crate) fn pace(&self, now: LocalTime) {
-        let real = Instant::now();
-        let (last, last_real) = self.paced.get().unwrap_or((now, real));
-        let now = now.max(last);
-        let due = last_real + Duration::from_nanos(now.since(last).0);
-        thread::sleep(due.saturating_duration_since(real));
-        let lag = real.saturating_duration_since(due + MAX_CATCH_UP);
-        self.lag.set(self.lag.get() + lag);
-        self.paced.set(Some((now, due + lag)));
+    /// The servers that are up.
+    pub(crate) fn survivors(&self) -> Vec<NodeId> {
+        let drivers = self.drivers.borrow();
+        (0..self.servers).map(NodeId).filter(|server| drivers[server.index()].is_some()).collect()
     }
 }

@@ -33,12 +33,11 @@ fn violates(bug: &str, workload: &str, property: &str, text: &str) -> Value {
 }
 
 #[test]
-fn a_correct_node_passes_every_workload() {
+fn a_single_copy_passes_every_workload_without_faults() {
     assert_eq!(PROGRAMS.len(), 10);
     for name in PROGRAMS.iter().map(|one| one.name) {
         // The node is not available during partitions.
-        let faults = if name.ends_with("unique-ids") { " --set fault=[]" } else { "" };
-        let line = format!("run {name} --no-trace{faults}");
+        let line = format!("run {name} --no-trace --set fault=[] --set duration=8s");
         assert_eq!(run(&Place::new(), "", &line).exits(0).err, "");
     }
 }
@@ -75,7 +74,7 @@ fn every_workload_rejects_a_wrong_node() {
 #[test]
 fn a_run_without_evidence_is_inconclusive() {
     let place = Place::new();
-    let said = run(&place, "read-only", "run maelstrom/lin-kv --no-trace").exits(3);
+    let said = run(&place, "read-only", "run maelstrom/lin-kv --no-trace --set fault=[]").exits(3);
     assert!(said.out.contains("all requests of one type failed"), "{}", said.out);
     let said =
         run(&place, "", r#"run maelstrom/g-set --set 'fault=[{at="7s",crash="n2"}]'"#).exits(3);
@@ -168,6 +167,24 @@ fn a_real_time_run_is_marked_and_not_repeated() {
         let err = run(&place, "real-time", &format!("{command} maelstrom/echo")).exits(2).err;
         assert!(err.contains("does not use the lockstep extension"), "{err}");
     }
+}
+
+#[test]
+#[cfg(unix)]
+fn a_run_that_lagged_fails_only_if_it_violated_safety() {
+    let place = Place::new();
+    let line = "run maelstrom/echo --no-trace --set duration=2s";
+    for (flags, excused) in [
+        ("", ""),
+        (" --set limits.in_flight=100", "which may have caused message_storm"),
+        (" --set 'expect=[{throughput_at_least=\"1000/s\"}]'", "caused throughput_at_least"),
+    ] {
+        let out = run(&place, "real-time-stalls", &format!("{line}{flags}")).exits(3).out;
+        let words = Vec::from_iter(out.split_whitespace()).join(" ");
+        assert!(words.contains("it lagged by") && words.contains(excused), "{out}");
+    }
+    let out = run(&place, "real-time-stalls-and-garbles", line).exits(1).out;
+    assert!(out.contains("valid_history violated") && out.contains("lagged far behind"), "{out}");
 }
 
 #[test]

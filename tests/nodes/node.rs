@@ -13,6 +13,7 @@ struct Node {
     id: Value,
     total: i64,
     lists: BTreeMap<String, Vec<Value>>,
+    committed: serde_json::Map<String, Value>,
 }
 
 impl Node {
@@ -43,7 +44,7 @@ impl Node {
         match (kind, self.workload.as_str()) {
             ("init", _) => {
                 self.id = body["node_id"].clone();
-                return json!({ "lockstep": self.bug != "real-time" });
+                return json!({ "lockstep": !self.bug.starts_with("real-time") });
             }
             ("echo", _) => return self.echo(body),
             ("generate", _) => {
@@ -73,15 +74,21 @@ impl Node {
                 return json!({ "offset": self.list(key).len() - 1 });
             }
             ("poll", _) => {
-                let (key, from) = body["offsets"].as_object().unwrap().iter().next().unwrap();
-                let from = if self.bug == "rewinds" { 0 } else { from.as_u64().unwrap() };
-                let records = (0..).zip(self.list(&json!(key))).filter(|(at, _)| *at >= from);
-                return json!({ "msgs": { key: Vec::from_iter(records) } });
+                let mut msgs = json!({});
+                for (key, from) in body["offsets"].as_object().unwrap() {
+                    let from = if self.bug == "rewinds" { 0 } else { from.as_u64().unwrap() };
+                    let records = (0..).zip(self.list(&json!(key))).filter(|(at, _)| *at >= from);
+                    msgs[key] = json!(Vec::from_iter(records));
+                }
+                return json!({ "msgs": msgs });
             }
-            ("list_committed_offsets", _) => {
-                let offset = if self.bug == "overcommits" { 1000 } else { 0 };
-                return json!({ "offsets": { body["keys"][0].as_str().unwrap(): offset } });
+            ("commit_offsets", _) => {
+                self.committed.extend(body["offsets"].as_object().unwrap().clone());
             }
+            ("list_committed_offsets", _) if self.bug == "overcommits" => {
+                return json!({ "offsets": { body["keys"][0].as_str().unwrap(): 1000 } });
+            }
+            ("list_committed_offsets", _) => return json!({ "offsets": self.committed }),
             ("txn", _) => return json!({ "txn": self.transact(body["txn"].clone()) }),
             _ => {}
         }
@@ -120,6 +127,29 @@ impl Node {
             "floods" => loop {
                 print!("{}", "x".repeat(1 << 16));
             },
+            #[cfg(unix)]
+            "real-time-stalls" | "real-time-stalls-and-garbles"
+                if body["echo"] == "Please echo 2" =>
+            {
+                // Stops the simulator, as an overloaded machine would, while output piles up.
+                let parent = std::os::unix::process::parent_id();
+                let signal = |name: &str| {
+                    let kill = format!("kill -{name} {parent}");
+                    assert!(
+                        Command::new("/bin/sh").args(["-c", &kill]).status().unwrap().success()
+                    );
+                };
+                signal("STOP");
+                if self.bug == "real-time-stalls" {
+                    (0..200)
+                        .for_each(|_| send(&self.id, &json!("c1"), &json!({ "type": "retry" })));
+                }
+                std::thread::sleep(std::time::Duration::from_millis(1500));
+                signal("CONT");
+                if self.bug != "real-time-stalls" {
+                    return json!({ "echo": "garbled" });
+                }
+            }
             "logs" => println!("hello"),
             "misroutes" => send(&self.id, &json!("n9"), body),
             "omits" => return json!({}),

@@ -60,10 +60,13 @@ impl Driver {
         if self.is_lockstep {
             return self.lockstep(step, limit);
         }
-        session.pace(step.now);
+        session.pacer.pace(step.now);
         self.write_message(step);
         step.wake = Some(step.now + POLL);
-        self.collect(step, None)
+        let result = self.collect(step, None);
+        // The output that piled up during a stall may end the run, so the stall is measured now.
+        session.pacer.pace(step.now);
+        result
     }
 
     /// Kills the process and returns the last lines of its stderr.

@@ -2,7 +2,6 @@
 
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::check::model::{Counter, CounterOp, CounterReply, Set, SetOp, SetReply};
-use rehearsal_sim::check::transactions::{Anomaly, Demand, Level, list_append, rw_register};
 use rehearsal_sim::check::{Bar, Explanation, Verdict, counter_bounds, final_set, unique_ids};
 use rehearsal_sim::history::{Call, CallId, History};
 use rehearsal_sim::invariant::{Breach, Evidence, Monitor, Note};
@@ -11,7 +10,7 @@ use rehearsal_sim::service::Outcome;
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::SimTime;
 
-use super::{Reply, Request, kafka};
+use super::{Reply, Request, kafka, transactions};
 use crate::client::FINAL_READS;
 use crate::config::Workload;
 use crate::failure::excerpt;
@@ -25,6 +24,8 @@ pub(super) type Calls = [Call<Request, Reply>];
 #[derive(Default)]
 pub(crate) struct Checker {
     history: History<Request, Reply>,
+    /// The server of each call in the history.
+    servers: Vec<NodeId>,
     /// Maps the engine's call IDs to those of the history.
     open: SortedMap<u64, u64>,
     final_reads: Vec<(NodeId, SimTime, Reply)>,
@@ -33,14 +34,22 @@ pub(crate) struct Checker {
 impl Monitor<Event> for Checker {
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
         match note.event {
-            Event::Invoked(call, request) => {
+            Event::Invoked(call, server, request) => {
+                self.servers.push(*server);
                 let client = note.node.0 + 1 - Session::current().servers;
                 self.open.insert(call.0, self.history.call(client, request.clone(), note.at).0);
             }
             Event::Completed(call, outcome) => {
                 self.history.end(CallId(self.open[&call.0]), outcome.clone(), note.at);
             }
-            Event::FinalRead(server, reply) => {
+            Event::FinalRead(server, poll @ Request::Poll(_), reply) => {
+                self.servers.push(*server);
+                // Final polls overlap with the first client's calls, so they count as another client's.
+                let client = Session::current().clients + 1 + server.0;
+                let id = self.history.call(client, poll.clone(), note.at);
+                self.history.end(id, Outcome::Ok(reply.clone()), note.at);
+            }
+            Event::FinalRead(server, _, reply) => {
                 self.final_reads.retain(|(other, ..)| other != server);
                 self.final_reads.push((*server, note.at, reply.clone()));
             }
@@ -52,7 +61,9 @@ impl Monitor<Event> for Checker {
     fn examined(&self) -> Option<Evidence> {
         let workload = Session::current().workload;
         let weight = |call: &Call<Request, Reply>| match &call.outcome {
-            Outcome::Ok(Reply::Records(batch)) => batch.records.len() as u64,
+            Outcome::Ok(Reply::Records(batches)) => {
+                batches.iter().map(|batch| batch.records.len() as u64).sum()
+            }
             Outcome::Ok(_) => {
                 u64::from(workload != Workload::Kafka && call.operation != Request::Read)
             }
@@ -60,7 +71,7 @@ impl Monitor<Event> for Checker {
         };
         let unit = match workload {
             Workload::Kafka => "polled records",
-            _ if workload.has_final_reads() => "acknowledged updates",
+            _ if workload.converges() => "acknowledged updates",
             _ => "replies",
         };
         Some(Evidence::new(self.history.calls.iter().map(weight).sum(), unit))
@@ -70,9 +81,7 @@ impl Monitor<Event> for Checker {
         let session = Session::current();
         let reason = if session.failure.get().is_some() {
             "a program failed"
-        } else if session.workload.has_final_reads()
-            && self.final_reads.len() < session.servers as usize
-        {
+        } else if session.workload.converges() && !self.has_all_final_reads(&session) {
             "a server returned no value for the final read"
         } else {
             match self.verdict(&session) {
@@ -80,6 +89,12 @@ impl Monitor<Event> for Checker {
                     let reason = "all requests of one type failed or timed out";
                     run.unchecked(&["linearizable"], reason);
                     reason
+                }
+                (Verdict::Pass, _)
+                    if session.workload == Workload::Kafka
+                        && self.final_polls(&session) != Ok(true) =>
+                {
+                    "the final polls of a server did not reach the end of every log"
                 }
                 (Verdict::Pass, _) => return Ok(()),
                 (Verdict::Inconclusive(_), _) => {
@@ -98,6 +113,31 @@ impl Monitor<Event> for Checker {
 }
 
 impl Checker {
+    fn has_all_final_reads(&self, session: &Session) -> bool {
+        let was_read = |server: &NodeId| self.final_reads.iter().any(|read| read.0 == *server);
+        if session.config.survivors_only {
+            !self.final_reads.is_empty() && session.survivors().iter().all(was_read)
+        } else {
+            self.final_reads.len() == session.servers as usize
+        }
+    }
+
+    /// Whether every server that is up has returned each log to its end. The error has a server that
+    /// lacks a record.
+    fn final_polls(&self, session: &Session) -> Result<bool, (Verdict, NodeId)> {
+        let calls = &self.history.calls;
+        let deadline = SimTime((session.duration - FINAL_READS).0 - session.config.recovery.0 / 2);
+        let survivors = session.survivors();
+        let mut are_complete = !survivors.is_empty();
+        for server in survivors {
+            let own = calls.iter().zip(&self.servers).filter(|(_, to)| **to == server);
+            let own = Vec::from_iter(own.map(|(call, _)| call));
+            are_complete &= kafka::reaches_the_end(calls, &own, deadline)
+                .map_err(|verdict| (verdict, server))?;
+        }
+        Ok(are_complete)
+    }
+
     /// A program that rejects every write, for example, has a valid but meaningless history.
     fn lacks_a_request_type(&self) -> bool {
         let mut counts = SortedMap::<&str, [u64; 2]>::new();
@@ -122,8 +162,13 @@ impl Checker {
                 };
                 unique_ids(&self.history, |_| true, id).verdict
             }
-            Workload::Kafka => kafka::check(calls),
-            Workload::TxnRwRegister | Workload::TxnListAppend => transactions(calls, session),
+            Workload::Kafka => match (kafka::check(calls), self.final_polls(session)) {
+                (Verdict::Pass, Err((unseen, server))) => return (unseen, Some(server)),
+                (verdict, _) => verdict,
+            },
+            Workload::TxnRwRegister | Workload::TxnListAppend => {
+                transactions::check(calls, &self.servers, session)
+            }
             Workload::LinKv => Verdict::Pass,
         };
         (verdict, None)
@@ -137,6 +182,13 @@ impl Checker {
     ) -> (Verdict, Option<NodeId>) {
         let mut calls = self.history.calls.clone();
         let id = CallId(calls.len() as u64);
+        if session.config.survivors_only {
+            let survivors = session.survivors();
+            let orphans = calls.iter_mut().zip(&self.servers);
+            for (call, _) in orphans.filter(|(_, server)| !survivors.contains(server)) {
+                call.outcome = Outcome::Unknown;
+            }
+        }
         calls.retain(|call| call.operation != Request::Read);
         for (server, at, reply) in &self.final_reads {
             let called = SimTime((session.duration - FINAL_READS).0).min(*at);
@@ -197,24 +249,6 @@ fn counter(calls: &Calls) -> Verdict {
         _ => Some(CounterReply::Done),
     };
     counter_bounds::<Counter>(&convert(calls, &operation, &reply)).verdict
-}
-
-fn transactions(calls: &Calls, session: &Session) -> Verdict {
-    let history = convert(
-        calls,
-        &|request| if let Request::Txn(micros) = request { Some(micros.clone()) } else { None },
-        &|_, reply| if let Reply::Txn(micros) = reply { Some(micros.clone()) } else { None },
-    );
-    let level = session.config.level().expect("the loader requires a level");
-    let check = if session.workload == Workload::TxnListAppend { list_append } else { rw_register };
-    let result = check(&history, Demand { level, has_real_time: true });
-    if level != Level::ReadCommitted || !matches!(result.verdict, Verdict::Fail(_)) {
-        return result.verdict;
-    }
-    // Maelstrom uses Adya's read committed, which does not require monotonic reads.
-    let is_forbidden = |anomaly| level.forbids(anomaly) && !matches!(anomaly, Anomaly::Axiom(..));
-    let worst = result.findings.into_iter().find(|found| is_forbidden(found.anomaly));
-    worst.map_or(Verdict::Pass, |found| Verdict::Fail(found.explanation))
 }
 
 /// Translates calls into a checker's types, omitting those without a translation.

@@ -21,9 +21,9 @@ impl Request {
             Request::Key(_, RegisterOp::Write(_)) => "write",
             Request::Key(_, RegisterOp::Cas { .. }) => "cas",
             Request::Send { .. } => "send",
-            Request::Poll { .. } => "poll",
-            Request::Commit { .. } => "commit_offsets",
-            Request::ListCommitted { .. } => "list_committed_offsets",
+            Request::Poll(_) => "poll",
+            Request::Commit(_) => "commit_offsets",
+            Request::ListCommitted(_) => "list_committed_offsets",
             Request::Txn(_) => "txn",
         }
     }
@@ -45,10 +45,13 @@ impl Request {
                 json!({ "key": key, "from": from, "to": to })
             }
             Request::Send { key, value } => json!({ "key": key.to_string(), "msg": value }),
-            Request::Poll { key, offset } | Request::Commit { key, offset } => {
-                json!({ "offsets": { key.to_string(): offset } })
+            Request::Poll(offsets) | Request::Commit(offsets) => {
+                let offsets = offsets.iter().map(|(key, offset)| (key.to_string(), *offset));
+                json!({ "offsets": Value::from_iter(offsets) })
             }
-            Request::ListCommitted { key } => json!({ "keys": [key.to_string()] }),
+            Request::ListCommitted(keys) => {
+                json!({ "keys": Value::from_iter(keys.iter().map(u64::to_string)) })
+            }
             Request::Txn(micros) => {
                 json!({ "txn": Value::from_iter(micros.iter().map(encode_micro)) })
             }
@@ -92,19 +95,17 @@ impl Request {
             Request::Send { .. } => {
                 field("offset", "an integer", &|value| value.as_u64().map(Reply::Offset))
             }
-            Request::Poll { key, .. } => {
-                field("msgs", "[offset, message] pairs by key", &|value| {
-                    let record = |pair: &Value| Some((Some(pair[0].as_u64()?), pair[1].as_u64()?));
-                    let records =
-                        list(entry(value, *key)?)?.iter().map(record).collect::<Option<_>>()?;
-                    Some(Reply::Records(Batch { key: *key, records }))
-                })
-            }
-            Request::ListCommitted { key } => field("offsets", "integers by key", &|value| {
-                let offset = entry(value, *key)?;
-                // Some programs return -1 for a key without a commit.
-                (offset.is_null() || offset.is_i64())
-                    .then(|| Reply::Offset(offset.as_u64().unwrap_or(0)))
+            Request::Poll(offsets) => field("msgs", "[offset, message] pairs by key", &|value| {
+                let batches = offsets.iter().map(|(key, _)| decode_batch(value, *key));
+                batches.collect::<Option<_>>().map(Reply::Records)
+            }),
+            Request::ListCommitted(keys) => field("offsets", "integers by key", &|value| {
+                let committed = |key: &u64| {
+                    let offset = entry(value, *key)?;
+                    // Some programs return -1 for a key without a commit.
+                    (offset.is_null() || offset.is_i64()).then(|| (*key, offset.as_u64()))
+                };
+                keys.iter().map(committed).collect::<Option<_>>().map(Reply::Committed)
             }),
             Request::Txn(micros) => field("txn", "the requested operations", &|value| {
                 let results = list(value).filter(|results| results.len() == micros.len())?;
@@ -126,6 +127,12 @@ impl Request {
             _ => Outcome::Unknown,
         }
     }
+}
+
+fn decode_batch(msgs: &Value, key: u64) -> Option<Batch> {
+    let record = |pair: &Value| Some((Some(pair[0].as_u64()?), pair[1].as_u64()?));
+    let records = list(entry(msgs, key)?)?.iter().map(record).collect::<Option<_>>()?;
+    Some(Batch { key, records })
 }
 
 fn encode_micro(micro: &Micro) -> Value {

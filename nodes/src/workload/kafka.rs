@@ -1,12 +1,22 @@
 //! The kafka workload's consumer and check.
 
 use rehearsal_sim::check::Verdict;
-use rehearsal_sim::check::log::{LogOp, LogRules, LogStep, log};
+use rehearsal_sim::check::log::{Batch, LogOp, LogRules, LogStep, log};
+use rehearsal_sim::history::Call;
+use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::service::Outcome;
 use rehearsal_sim::sorted::SortedMap;
+use rehearsal_sim::time::{SimTime, Span};
 
 use super::check::{Calls, blame, convert};
 use super::{Reply, Request};
+
+/// The time that a server has to store a commit that it acknowledged.
+const COMMIT_DELAY: Span = Span::secs(1);
+
+fn last_offset(batch: &Batch) -> Option<u64> {
+    batch.records.last()?.0
+}
 
 /// A client's position in each log.
 #[derive(Default)]
@@ -16,28 +26,64 @@ pub(crate) struct Consumer {
 }
 
 impl Consumer {
-    /// Fills in the offset of a poll or commit. A commit becomes a poll if there is nothing to commit.
+    /// Fills in the offsets of a poll or commit. A commit becomes a poll if there is nothing to commit.
     pub(crate) fn prepare(&self, request: &mut Request) {
-        *request = match *request {
-            Request::Commit { key, .. } if self.last_polled.contains_key(&key) => {
-                Request::Commit { key, offset: self.last_polled[&key] }
-            }
-            Request::Commit { key, .. } | Request::Poll { key, .. } => {
-                Request::Poll { key, offset: self.next.get(&key).copied().unwrap_or(0) }
-            }
-            _ => return,
+        let (Request::Commit(keys) | Request::Poll(keys)) = &*request else { return };
+        let polled = |&(key, _): &(u64, u64)| Some((key, *self.last_polled.get(&key)?));
+        let next = |&(key, _): &(u64, u64)| (key, self.next.get(&key).copied().unwrap_or(0));
+        let commits = Vec::from_iter(keys.iter().filter_map(polled));
+        *request = match &*request {
+            Request::Commit(_) if !commits.is_empty() => Request::Commit(commits),
+            _ => Request::Poll(keys.iter().map(next).collect()),
         };
     }
 
-    pub(crate) fn update(&mut self, request: &Request, reply: &Reply) {
-        if let (Request::ListCommitted { key }, Reply::Offset(offset)) = (request, reply) {
-            self.next.insert(*key, *offset);
-        } else if let Reply::Records(batch) = reply
-            && let Some(&(Some(offset), _)) = batch.records.last()
-        {
-            self.next.insert(batch.key, offset.saturating_add(1));
-            self.last_polled.insert(batch.key, offset);
+    pub(crate) fn update(&mut self, reply: &Reply) {
+        match reply {
+            Reply::Committed(offsets) => {
+                self.next.extend(offsets.iter().map(|(key, at)| (*key, at.unwrap_or(0))));
+            }
+            Reply::Records(batches) => {
+                for batch in batches {
+                    let Some(offset) = last_offset(batch) else { continue };
+                    self.next.insert(batch.key, offset.saturating_add(1));
+                    self.last_polled.insert(batch.key, offset);
+                }
+            }
+            _ => {}
         }
+    }
+}
+
+/// For each key that a client has sent to, the offset at which each server's final poll continues.
+#[derive(Default)]
+pub(crate) struct FinalPolls(SortedMap<u64, SortedMap<NodeId, u64>>);
+
+impl FinalPolls {
+    pub(crate) fn add_key(&mut self, key: u64) {
+        self.0.entry(key).or_default();
+    }
+
+    /// Returns whether the reply reaches further than the server's earlier ones.
+    pub(crate) fn advance(&mut self, server: NodeId, reply: &Reply) -> bool {
+        let Reply::Records(batches) = reply else { return false };
+        let mut has_advanced = false;
+        for batch in batches {
+            let Some(last) = last_offset(batch) else { continue };
+            let next = self.0.entry(batch.key).or_default().entry(server).or_default();
+            has_advanced |= last.saturating_add(1) > *next;
+            *next = last.saturating_add(1).max(*next);
+        }
+        has_advanced
+    }
+
+    pub(crate) fn rewind(&mut self) {
+        self.0.values_mut().for_each(SortedMap::clear);
+    }
+
+    pub(crate) fn request(&self, server: NodeId) -> Option<Request> {
+        let offsets = self.0.iter().map(|(key, next)| (*key, *next.get(&server).unwrap_or(&0)));
+        (!self.0.is_empty()).then(|| Request::Poll(offsets.collect()))
     }
 }
 
@@ -48,7 +94,7 @@ pub(super) fn check(calls: &Calls) -> Verdict {
                 LogStep::Send { key, value, offset: Some(at) }
             }
             (&Request::Send { key, value }, _) => LogStep::Send { key, value, offset: None },
-            (_, Some(Reply::Records(batch))) => LogStep::Poll(vec![batch.clone()]),
+            (_, Some(Reply::Records(batches))) => LogStep::Poll(batches.clone()),
             _ => LogStep::Poll(Vec::new()),
         };
         Some(LogOp::Steps(vec![step]))
@@ -59,55 +105,140 @@ pub(super) fn check(calls: &Calls) -> Verdict {
     // A send that timed out may take effect after its client's later sends.
     let unknown = history.calls.iter_mut().filter(|call| call.outcome == Outcome::Unknown);
     unknown.zip(1_000_000..).for_each(|(call, client)| call.client = client);
-    // Consumers seek, so `check_offsets` replaces the check of consecutive polls.
+    // Consumers seek, so `skipped_record` replaces the check of consecutive polls.
     let mut problems =
         log(&history, LogRules { may_rebalance: true, orders_writes: false, has_real_time: true });
-    // The workload has no recency requirement.
+    // `reaches_the_end` checks this for each server, and allows for polls that did not finish.
     problems.list.retain(|problem| problem.name != "unseen");
     match problems.verdict() {
-        Verdict::Pass => check_offsets(calls),
+        Verdict::Pass => {
+            skipped_record(calls).or_else(|| lost_commit(calls)).unwrap_or(Verdict::Pass)
+        }
         verdict => verdict,
     }
 }
 
-/// Checks that neither a poll nor a committed offset makes a consumer skip a record.
-fn check_offsets(calls: &Calls) -> Verdict {
-    let (mut sent, mut uncommitted) = (Vec::new(), SortedMap::new());
+/// The key, offset and time of each acknowledged record.
+fn acknowledged(calls: &Calls) -> impl Iterator<Item = (u64, u64, SimTime)> {
+    calls.iter().filter_map(|call| match (&call.operation, &call.outcome) {
+        (Request::Send { key, .. }, Outcome::Ok(Reply::Offset(at))) => {
+            Some((*key, *at, call.ended?))
+        }
+        _ => None,
+    })
+}
+
+/// The lowest and the highest offset that clients tried to commit, by key.
+fn commit_bounds(calls: &Calls) -> SortedMap<u64, (u64, u64)> {
+    let mut bounds = SortedMap::new();
+    for call in calls {
+        let Request::Commit(offsets) = &call.operation else { continue };
+        for &(key, offset) in offsets {
+            let (lowest, highest) = bounds.entry(key).or_insert((offset, offset));
+            (*lowest, *highest) = (offset.min(*lowest), offset.max(*highest));
+        }
+    }
+    bounds
+}
+
+/// Finds a poll or a committed offset that makes a consumer skip a record.
+fn skipped_record(calls: &Calls) -> Option<Verdict> {
+    let mut sent = Vec::from_iter(acknowledged(calls).map(|(key, offset, _)| (key, offset)));
+    sent.sort_unstable();
+    let commits = commit_bounds(calls);
+    let skip = |what: &str, key: u64, from: u64, to: u64| {
+        let next = sent.get(sent.partition_point(|record| *record < (key, from)));
+        let (_, skipped) = next.filter(|record| **record < (key, to))?;
+        Some(format!("{what} of k{key} skips the record at {skipped} and continues at {to}"))
+    };
+    calls.iter().find_map(|call| {
+        let sentence = match (&call.operation, &call.outcome) {
+            (Request::Poll(offsets), Outcome::Ok(Reply::Records(batches))) => {
+                offsets.iter().zip(batches).find_map(|(&(key, offset), batch)| {
+                    let first = batch.records.first()?.0?;
+                    let early =
+                        || format!("a poll of k{key} from offset {offset} started at {first}");
+                    (first < offset).then(early).or_else(|| skip("a poll", key, offset, first))
+                })
+            }
+            (_, Outcome::Ok(Reply::Committed(offsets))) => {
+                offsets.iter().find_map(|&(key, offset)| {
+                    let uncommitted = commits.get(&key).map_or(0, |(_, at)| at.saturating_add(1));
+                    skip("the committed offset", key, uncommitted, offset?)
+                })
+            }
+            _ => None,
+        };
+        Some(blame(call, sentence?))
+    })
+}
+
+/// Finds a server that forgot a commit. Any client's commit may replace it, even with a lower offset.
+fn lost_commit(calls: &Calls) -> Option<Verdict> {
+    let bounds = commit_bounds(calls);
+    let mut first_commits = SortedMap::new();
     for call in calls {
         match (&call.operation, &call.outcome) {
-            (Request::Send { key, .. }, Outcome::Ok(Reply::Offset(at))) => sent.push((*key, *at)),
-            (Request::Commit { key, offset }, _) => {
-                let first = uncommitted.entry(*key).or_insert(0);
-                *first = offset.saturating_add(1).max(*first);
+            (Request::Commit(offsets), Outcome::Ok(_)) => {
+                for &(key, offset) in offsets {
+                    first_commits.entry((call.client, key)).or_insert((offset, call.ended?));
+                }
+            }
+            (_, Outcome::Ok(Reply::Committed(offsets))) => {
+                for &(key, listed) in offsets {
+                    if let Some(&(offset, at)) = first_commits.get(&(call.client, key))
+                        && call.called >= at.after(COMMIT_DELAY)
+                        && listed < Some(bounds[&key].0)
+                    {
+                        let listed = listed.map_or("missing".to_owned(), |at| at.to_string());
+                        let sentence = format!(
+                            "the committed offset of k{key} is {listed}, although the same client \
+                             committed {offset} at {at}"
+                        );
+                        return Some(blame(call, sentence));
+                    }
+                }
             }
             _ => {}
         }
     }
-    sent.sort_unstable();
-    for call in calls {
-        let (what, key, from, to) = match (&call.operation, &call.outcome) {
-            (&Request::Poll { key, offset }, Outcome::Ok(Reply::Records(batch))) => {
-                let Some(&(Some(first), _)) = batch.records.first() else { continue };
-                if first < offset {
-                    return blame(
-                        call,
-                        format!("a poll of k{key} from offset {offset} started at {first}"),
-                    );
-                }
-                ("a poll", key, offset, first)
-            }
-            (&Request::ListCommitted { key }, &Outcome::Ok(Reply::Offset(offset))) => {
-                ("the committed offset", key, uncommitted.get(&key).copied().unwrap_or(0), offset)
-            }
-            _ => continue,
-        };
-        let next = sent.get(sent.partition_point(|record| *record < (key, from)));
-        if let Some((_, skipped)) = next.filter(|record| **record < (key, to)) {
-            return blame(
-                call,
-                format!("{what} of k{key} skips the record at {skipped} and continues at {to}"),
-            );
+    None
+}
+
+/// Whether one server's polls reached the last record of each key that was acknowledged by
+/// `deadline`. The error is a later poll that returned nothing instead.
+pub(super) fn reaches_the_end(
+    calls: &Calls,
+    of_server: &[&Call<Request, Reply>],
+    deadline: SimTime,
+) -> Result<bool, Verdict> {
+    let mut unseen = SortedMap::<u64, u64>::new();
+    for (key, offset, _) in acknowledged(calls).filter(|(.., at)| *at < deadline) {
+        let last = unseen.entry(key).or_default();
+        *last = offset.max(*last);
+    }
+    let polls = of_server.iter().filter_map(|call| match (&call.operation, &call.outcome) {
+        (Request::Poll(offsets), Outcome::Ok(Reply::Records(batches))) => {
+            Some((call, offsets, batches))
+        }
+        _ => None,
+    });
+    for batch in polls.clone().flat_map(|(.., batches)| batches) {
+        if last_offset(batch) >= unseen.get(&batch.key).copied() {
+            unseen.remove(&batch.key);
         }
     }
-    Verdict::Pass
+    for (call, offsets, batches) in polls.filter(|(call, ..)| call.called >= deadline) {
+        if batches.iter().all(|batch| batch.records.is_empty())
+            && let Some((key, from)) = offsets.iter().find(|(key, _)| unseen.contains_key(key))
+        {
+            let sentence = format!(
+                "unseen: k{key} has an acknowledged record at offset {}, but a final poll from \
+                 offset {from} returned nothing",
+                unseen[key]
+            );
+            return Err(blame(call, sentence));
+        }
+    }
+    Ok(unseen.is_empty())
 }

@@ -1,20 +1,24 @@
 //! The requests and replies of all workloads. They share one `Service`, so the engine is compiled once.
 
+mod availability;
 mod check;
 mod codec;
 mod kafka;
+mod transactions;
 
 use rehearsal_sim::check::log::Batch;
 use rehearsal_sim::check::model::{Register, RegisterOp, RegisterReply};
 use rehearsal_sim::check::transactions::Micro;
 use rehearsal_sim::service::{Accepts, Ask, Operation, Said, Sequential, Service, Told};
 
+pub(crate) use self::availability::{AVAILABLE, Availability, PARTIAL_OUTAGE};
 pub(crate) use self::check::{Checker, VALID_HISTORY};
-pub(crate) use self::kafka::Consumer;
+pub(crate) use self::kafka::{Consumer, FinalPolls};
 use crate::config::Workload;
 use crate::session::Session;
 
 const MAX_TXN_LENGTH: u64 = 4;
+const MAX_POLLED_KEYS: u64 = 3;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Request {
@@ -25,10 +29,14 @@ pub(crate) enum Request {
     Add(i64),
     Read,
     Key(u64, RegisterOp),
-    Send { key: u64, value: u64 },
-    Poll { key: u64, offset: u64 },
-    Commit { key: u64, offset: u64 },
-    ListCommitted { key: u64 },
+    Send {
+        key: u64,
+        value: u64,
+    },
+    /// Keys with their offsets.
+    Poll(Vec<(u64, u64)>),
+    Commit(Vec<(u64, u64)>),
+    ListCommitted(Vec<u64>),
     Txn(Vec<Micro>),
 }
 
@@ -40,7 +48,9 @@ pub(crate) enum Reply {
     Total(i64),
     Register(RegisterReply),
     Offset(u64),
-    Records(Batch),
+    /// One batch for each key of the poll, in the same order.
+    Records(Vec<Batch>),
+    Committed(Vec<(u64, Option<u64>)>),
     Txn(Vec<Micro>),
 }
 
@@ -52,8 +62,8 @@ impl Operation for Request {
             Request::Key(_, RegisterOp::Cas { .. }) => 2,
             Request::Key(_, RegisterOp::Read)
             | Request::Read
-            | Request::Poll { .. }
-            | Request::ListCommitted { .. } => 0,
+            | Request::Poll(_)
+            | Request::ListCommitted(_) => 0,
             _ => 1,
         }
     }
@@ -86,12 +96,7 @@ impl Service for Api {
                 key,
                 RegisterOp::Cas { from: ask.last_written.or(Some(0)), to: serial },
             ),
-            // The client fills in its offsets.
-            (Workload::Kafka, "read") => match draw % 8 {
-                0 => Request::ListCommitted { key },
-                1 | 2 => Request::Commit { key, offset: 0 },
-                _ => Request::Poll { key, offset: 0 },
-            },
+            (Workload::Kafka, "read") => consumer_request(ask),
             (Workload::Kafka, _) => Request::Send { key, value: serial },
             (_, "read") => Request::Read,
             (Workload::Broadcast, _) => Request::Broadcast(serial),
@@ -116,6 +121,16 @@ impl Service for Api {
             value,
             refused,
         }
+    }
+}
+
+/// A request for the chosen key and up to two before it. The client fills in the offsets.
+fn consumer_request(&Ask { key, draw, .. }: &Ask) -> Request {
+    let keys = key.saturating_sub(draw / 8 % MAX_POLLED_KEYS)..=key;
+    match draw % 8 {
+        0 => Request::ListCommitted(keys.collect()),
+        1 | 2 => Request::Commit(keys.map(|key| (key, 0)).collect()),
+        _ => Request::Poll(keys.map(|key| (key, 0)).collect()),
     }
 }
 

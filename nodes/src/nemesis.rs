@@ -1,0 +1,97 @@
+//! Expands a recurring partition into a schedule that is laid out from the end of the requests, which
+//! the scenario language cannot express.
+
+use rehearsal_sim::law::Law;
+use rehearsal_sim::plan::{Fault, Plan, PlannedFault, Target, When};
+use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::random::{Purpose, Seed, Stream};
+use rehearsal_sim::record::Strike;
+use rehearsal_sim::time::{SimTime, Span, SpanRange};
+
+use crate::config::Workload;
+
+/// How long the last partition outlasts the requests, so that a single delayed send cannot repair it.
+const OVERHANG: Span = Span::secs(2);
+const MIN_GAP: Span = Span::secs(1);
+
+pub(crate) struct Partition {
+    pub(crate) from: SimTime,
+    pub(crate) to: SimTime,
+    pub(crate) isolated: Vec<NodeId>,
+}
+
+pub(crate) struct Nemesis {
+    /// The index of the scenario's fault that the partitions replace.
+    fault: usize,
+    /// The time at which the last partition heals.
+    pub(crate) end: SimTime,
+    /// In order of time.
+    pub(crate) partitions: Vec<Partition>,
+}
+
+/// The start, period and length of an `isolate = "minority"` that recurs without a limit.
+fn recurrence(planned: &PlannedFault) -> Option<(SimTime, Span, Span)> {
+    let When::Every { first, gap: Law::Constant(every), times: None, until: None } = planned.when
+    else {
+        return None;
+    };
+    let minority = Fault::Partition(vec![vec![Target::Minority], vec![Target::Others]]);
+    let start = first.unwrap_or(SimTime(every.0));
+    (planned.fault == minority).then_some((start, every, planned.lasts?))
+}
+
+impl Nemesis {
+    /// Returns `None` if the plan has no such fault, or too few servers to partition.
+    pub(crate) fn new(plan: &Plan, workload: Workload, seed: u64) -> Option<Nemesis> {
+        let (fault, (start, every, length)) =
+            plan.faults.iter().enumerate().find_map(|(at, one)| Some((at, recurrence(one)?)))?;
+        let count = plan.nodes.iter().take_while(|node| node.role == 0).count();
+        let needs_majority = workload == Workload::LinKv;
+        if count < 2 + usize::from(needs_majority) {
+            return None;
+        }
+        let end = match plan.heal {
+            Some(heal) if heal.0 < plan.duration.0 => heal,
+            // Progress after the last partition is checked too.
+            _ if needs_majority => SimTime(plan.duration.0.saturating_sub(length.0)),
+            _ if workload.has_final_reads() => SimTime(plan.duration.0).after(OVERHANG),
+            _ => SimTime(plan.duration.0),
+        };
+        let mut rng = Stream::new(Seed(seed), Purpose::Fault, 0);
+        let mut servers: Vec<NodeId> = (0..).map(NodeId).take(count).collect();
+        rng.shuffle(&mut servers);
+        let size = ((count - 1) / 2).max(1);
+        let gap = Span(every.0.saturating_sub(length.0)).max(MIN_GAP);
+        let range = |lo: Span| SpanRange { lo, hi: Span(lo.0.saturating_add(lo.0 / 2)) };
+        let (mut partitions, mut to) = (Vec::new(), end);
+        while to > start {
+            let is_long = partitions.len().is_multiple_of(2);
+            let span = rng.span_in(range(if is_long { length } else { Span(length.0 / 8 + 1) }));
+            let from = SimTime(to.0.saturating_sub(span.0)).max(start);
+            // Long partitions isolate each server in turn.
+            let first = if is_long { partitions.len() / 2 * size } else { rng.index(count) };
+            let mut isolated = Vec::from_iter((0..size).map(|at| servers[(first + at) % count]));
+            isolated.sort_unstable();
+            partitions.push(Partition { from, to, isolated });
+            to = SimTime(from.0.saturating_sub(rng.span_in(range(gap)).0));
+        }
+        partitions.reverse();
+        Some(Nemesis { fault, end, partitions })
+    }
+
+    /// Replaces the recurring fault with the partitions.
+    pub(crate) fn apply(&self, plan: &mut Plan) {
+        let faults = self.partitions.iter().map(|Partition { from, to, isolated }| {
+            let groups = vec![vec![Target::Nodes(isolated.clone())], vec![Target::Others]];
+            PlannedFault::once(*from, Some(to.since(*from)), Fault::Partition(groups))
+        });
+        plan.faults.splice(self.fault..=self.fault, faults);
+    }
+
+    /// Makes a fault occurrence refer to the scenario's faults again, as the shrinker requires.
+    pub(crate) fn restore(&self, strike: &mut Strike) {
+        if strike.fault >= self.fault {
+            strike.fault = (strike.fault + 1).saturating_sub(self.partitions.len()).max(self.fault);
+        }
+    }
+}
