@@ -28,6 +28,8 @@ mod leaks;
 mod matrix_ranges;
 mod mistakes;
 mod node_launchers;
+#[cfg(unix)]
+mod node_solutions;
 mod nodes;
 #[cfg(unix)]
 mod outputs;
