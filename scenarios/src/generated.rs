@@ -19,12 +19,14 @@ const SHRINK_HEADER: &str = "# A counterexample: ";
 pub(crate) fn is_generated(sources: &Sources) -> bool {
     let mut lines = sources.0.iter().flat_map(|source| source.text.lines());
     lines.any(|line| {
-        let line = line.trim_start_matches('\u{feff}');
-        line.starts_with(SHRINK_HEADER)
-            || SWARM_HEADERS
-                .iter()
-                .any(|(prefix, part)| line.starts_with(prefix) && line.contains(part))
+        line.trim_start_matches('\u{feff}').starts_with(SHRINK_HEADER) || is_swarm_header(line)
     })
+}
+
+/// Whether a line is the header that a swarm or a guided search writes.
+pub(crate) fn is_swarm_header(line: &str) -> bool {
+    let line = line.trim_start_matches('\u{feff}');
+    SWARM_HEADERS.iter().any(|(prefix, part)| line.starts_with(prefix) && line.contains(part))
 }
 
 /// Loads a candidate of the shrinker, which has no header yet.

@@ -18,6 +18,8 @@
 mod aliases;
 mod amounts;
 mod conditional;
+#[doc(hidden)]
+pub mod control;
 mod diagnose;
 #[doc(hidden)]
 pub mod exercise;
@@ -40,6 +42,8 @@ mod report;
 mod resolve;
 mod schema;
 pub mod shrink;
+#[doc(hidden)]
+pub mod sizes;
 mod source;
 mod starter;
 mod suggest;

@@ -21,6 +21,7 @@ use crate::read::Desk;
 use crate::recorded;
 use crate::report::{Finding, Report, Severity};
 use crate::resolve;
+use crate::sizes::Sizes;
 use crate::source::{Site, Source, Sources};
 use crate::swarm::Swarm;
 use crate::table_form;
@@ -74,6 +75,8 @@ pub struct Loaded {
     pub(crate) whole: Arc<Value>,
     /// The protocols whose tables `whole` may contain.
     pub(crate) catalog: Arc<[Entry]>,
+    /// The cluster sizes of the generator that wrote the scenario, if one did.
+    pub(crate) sizes: Option<Sizes>,
     /// The matrix point, or `None` without a matrix. Its settings are appended to the plan's title.
     pub point: Option<Point>,
 }
@@ -426,6 +429,7 @@ impl Draft {
                 swarm,
                 whole: Arc::new(whole),
                 catalog: catalog.into(),
+                sizes: Sizes::read(&self.sources),
                 point,
             }
         });

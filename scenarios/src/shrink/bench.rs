@@ -4,32 +4,15 @@ use std::collections::BTreeSet;
 
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::Plan;
-use rehearsal_sim::record::{Record, Violation, ViolationKind};
+use rehearsal_sim::record::{Record, Violation};
 
 use super::draft::Draft;
 use super::{Budget, Ended, Runner, Size, Spent};
+use crate::control::{Control, has_bugs, is_same_failure, without_bugs};
 use crate::generated::load_candidate;
 use crate::load::Loaded;
 use crate::report::Severity;
-
-/// What has to fail.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Goal {
-    pub(super) property: String,
-    pub(super) kind: ViolationKind,
-}
-
-impl Goal {
-    pub(super) fn of(violation: &Violation) -> Goal {
-        Goal { property: violation.property.clone(), kind: violation.kind }
-    }
-
-    /// The violation of a run that is the one in question.
-    pub(super) fn violation<'r>(&self, record: &'r Record) -> Option<&'r Violation> {
-        let is_it = |one: &&Violation| one.property == self.property && one.kind == self.kind;
-        record.head.violations.iter().find(is_it)
-    }
-}
+use crate::sizes::Sizes;
 
 /// The smallest scenario so far.
 pub(super) struct Best {
@@ -55,7 +38,12 @@ pub(super) struct Bench<'a> {
     pub(super) entry: Entry,
     catalog: &'a [Entry],
     name: &'a str,
-    pub(super) goal: Goal,
+    /// The original violation, which every candidate must repeat.
+    pub(super) goal: Violation,
+    /// The result of the smallest scenario without its planted bug. A candidate's must be no worse.
+    /// `None` if the original has no bug.
+    pub(super) control: Option<Control>,
+    pub(super) sizes: Option<Sizes>,
     /// Warnings of the scenario as it was: a smaller one must not have more. It stays inside of what
     /// its protocol was made for.
     warnings: usize,
@@ -74,15 +62,17 @@ impl<'a> Bench<'a> {
         (name, catalog): (&'a str, &'a [Entry]),
         loaded: &Loaded,
         (draft, record): (Draft, Record),
-        goal: Goal,
+        goal: Violation,
         (budget, runner): (Budget, &'a mut dyn Runner),
     ) -> Bench<'a> {
         let best = Best { draft, plan: loaded.plan.clone(), record };
-        Bench {
+        let mut bench = Bench {
             entry: loaded.entry,
             catalog,
             name,
             goal,
+            control: None,
+            sizes: loaded.sizes.clone(),
             warnings: warnings(loaded),
             runner,
             budget,
@@ -90,7 +80,28 @@ impl<'a> Bench<'a> {
             tried: BTreeSet::new(),
             best,
             ended: None,
+        };
+        if has_bugs(&loaded.plan) {
+            bench.control = bench.run_control(&loaded.plan);
         }
+        bench
+    }
+
+    /// Runs a failing plan without its planted bug, outside the budget. `None` if the runner stops.
+    fn run_control(&mut self, plan: &Plan) -> Option<Control> {
+        if !has_bugs(plan) {
+            return Some(Control::FailsAlike);
+        }
+        let Some(record) = self.runner.run(&without_bugs(plan)) else {
+            self.ended = Some(Ended::Stopped);
+            return None;
+        };
+        Some(Control::of(&record.head, &self.goal))
+    }
+
+    /// The violation of a run that repeats the original one.
+    fn repeated<'r>(&self, record: &'r Record) -> Option<&'r Violation> {
+        record.head.violations.iter().find(|one| is_same_failure(one, &self.goal))
     }
 
     /// Tries a candidate, and keeps it when it fails as it should. `false` as well when the budget is
@@ -146,7 +157,7 @@ impl<'a> Bench<'a> {
             return false;
         };
         self.charge(&record);
-        if self.goal.violation(&record).is_none() {
+        if self.repeated(&record).is_none() {
             return false;
         }
         // Progress is not missed where nobody could make any.
@@ -157,6 +168,12 @@ impl<'a> Bench<'a> {
         let next = Best { draft: draft.clone(), plan: loaded.plan, record };
         if !is_smaller(&self.best, &next) {
             return false;
+        }
+        if let Some(before) = self.control {
+            match self.run_control(&next.plan) {
+                Some(control) if control <= before => self.control = Some(control),
+                _ => return false,
+            }
         }
         self.best = next;
         self.tell();
@@ -184,7 +201,12 @@ impl<'a> Bench<'a> {
     /// Tells how far the search is.
     pub(super) fn tell(&mut self) {
         let size = self.size();
-        self.runner.smaller(&self.best.draft.text(), &size, self.spent);
+        self.runner.smaller(&self.text(&self.best.draft), &size, self.spent);
+    }
+
+    /// The text of a result. It keeps the declared sizes, so that it can be shrunk again.
+    pub(super) fn text(&self, draft: &Draft) -> String {
+        draft.text_with(self.sizes.as_ref())
     }
 
     /// The smallest so far in numbers.
@@ -194,13 +216,13 @@ impl<'a> Bench<'a> {
 
     /// The violation of the smallest so far.
     pub(super) fn violation(&self) -> &Violation {
-        self.goal.violation(&self.best.record).expect("only what fails is kept")
+        self.repeated(&self.best.record).expect("only what fails is kept")
     }
 
     /// The smallest so far with its trace, if there is time for it.
     pub(super) fn trace(&mut self) -> Option<Record> {
         let traced = self.runner.trace(&self.best.plan)?;
-        self.goal.violation(&traced).is_some().then_some(traced)
+        self.repeated(&traced).is_some().then_some(traced)
     }
 }
 

@@ -10,24 +10,28 @@ use super::draft::Draft;
 /// Other seeds that are tried for a smaller cluster, where the seed itself does not fail in it.
 const SEEDS: u64 = 6;
 
-/// Fewer nodes of each role, as few as still fail.
+/// Reduces each role to the smallest permitted size that still fails.
 pub(super) fn smaller(bench: &mut Bench<'_>) {
     let roles = (bench.entry.roles)();
     for (number, role) in roles.iter().enumerate().skip(bench.entry.has_node_groups().into()) {
         let count = bench.best.plan.nodes.iter().filter(|node| node.role == number).count();
         let prefix = if number == 0 { "n" } else { role.singular };
         let least = usize::from(number == 0);
+        let is_permitted = |fewer: &usize| {
+            bench.sizes.as_ref().is_none_or(|sizes| sizes.permits(number, role.plural, *fewer))
+        };
+        let counts: Vec<usize> = (least..count).filter(is_permitted).collect();
         let path = ["cluster", role.plural];
         let fits = |fewer: usize, bench: &mut Bench<'_>| {
             let drafts = fitted(&bench.best.draft, prefix, fewer);
             drafts.iter().any(|draft| bench.attempt(&draft.with(&path, json!(fewer))))
         };
-        if (least..count).any(|fewer| fits(fewer, bench)) {
+        if counts.iter().any(|fewer| fits(*fewer, bench)) {
             continue;
         }
         // As a last resort, other draws.
         let seed = bench.best.plan.seed;
-        let others = (least..count).flat_map(|fewer| (1..=SEEDS).map(move |by| (fewer, by)));
+        let others = counts.into_iter().flat_map(|fewer| (1..=SEEDS).map(move |by| (fewer, by)));
         others.into_iter().any(|(fewer, by)| {
             let other = seed.wrapping_add(by);
             let drafts = fitted(&bench.best.draft, prefix, fewer);

@@ -3,6 +3,7 @@
 use rehearsal_sim::time::Span;
 use serde_json::{Map, Value, json};
 
+use crate::sizes::Sizes;
 use crate::toml_text;
 
 /// The text of a scenario as a tree. Each change gives another draft; nothing is changed in place.
@@ -17,6 +18,11 @@ impl Draft {
 
     pub(super) fn text(&self) -> String {
         toml_text::document(&self.0)
+    }
+
+    /// The text, after the directive that declares the cluster sizes.
+    pub(super) fn text_with(&self, sizes: Option<&Sizes>) -> String {
+        sizes.map_or_else(String::new, |sizes| format!("{sizes}\n")) + &self.text()
     }
 
     /// The names of the tables, and of keys of the top level.

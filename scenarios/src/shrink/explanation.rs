@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use rehearsal_sim::record::{Record, Row, RowKind, Violation};
 use rehearsal_sim::time::Span;
 
+use crate::control::Control;
+
 /// A run with more fault rows than this is far from minimal, so only those on the chain are listed.
 const MAX_FAULTS: usize = 40;
 
@@ -29,4 +31,15 @@ pub(super) fn sentences(record: &Record, violation: &Violation) -> Vec<String> {
     let last =
         format!("At {} {} is violated: {message}.", Span(violation.at_ns), violation.property);
     steps.map(sentence).chain([last]).collect()
+}
+
+/// A sentence for a failure that is no evidence of the planted bug.
+pub(super) fn control(control: Control) -> Option<&'static str> {
+    match control {
+        Control::FailsAlike => Some("The same violation occurs without the planted bug."),
+        Control::FailsDifferently | Control::MissesExpectation => {
+            Some("Without the planted bug, this scenario fails in another way.")
+        }
+        Control::Passes | Control::Inconclusive => None,
+    }
 }

@@ -49,7 +49,7 @@ pub(super) fn write(
     }
     let title = format!("{}: {property} is violated", bench.entry.name);
     let draft = bench.best.draft.with(&["title"], json!(title));
-    page + &draft.text()
+    page + &bench.text(&draft)
 }
 
 /// A text as lines of a comment.

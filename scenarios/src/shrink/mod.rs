@@ -26,8 +26,9 @@ use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::Plan;
 use rehearsal_sim::record::{Judgement, Record, Violation, ViolationKind};
 
-use self::bench::{Bench, Goal};
+use self::bench::Bench;
 use self::draft::Draft;
+use crate::control::Control;
 use crate::generated::load_candidate;
 use crate::load::Loaded;
 use crate::report::Report;
@@ -160,6 +161,9 @@ pub enum Refused {
 /// The scenario is taken with everything it builds on and what the command line changed, and of a
 /// swarm the day that it draws for the seed. `catalog` has its protocol.
 ///
+/// The cluster stays within the sizes that a generator declared. If the run passes without its planted
+/// bug, so does the result; `runner` also receives these control runs, which the budget does not count.
+///
 /// # Errors
 /// Where the run does not fail there is nothing to make smaller; see [`Refused`].
 pub fn shrink(
@@ -177,14 +181,15 @@ pub fn shrink(
     let Some(violation) = record.head.violations.first() else {
         return Err(refused(&record));
     };
-    let (draft, goal) = (Draft::new(&start.whole), Goal::of(violation));
+    let (draft, goal) = (Draft::new(&start.whole), violation.clone());
     let (before, digest) = (Size::of(&start.plan, &record), record.head.digest.clone());
     let mut bench = Bench::new((name, catalog), &start, (draft, record), goal, (budget, runner));
     bench.tell();
     search(&mut bench);
     let traced = bench.trace();
     let story = traced.as_ref().map(|record| explanation::sentences(record, bench.violation()));
-    let story = story.unwrap_or_default();
+    let note = bench.control.and_then(explanation::control).map(str::to_owned);
+    let story: Vec<String> = note.into_iter().chain(story.unwrap_or_default()).collect();
     let from = file::Origin { scenario: name, seed };
     Ok(Shrunk {
         text: file::write(&bench, &from, &story, before),
@@ -223,6 +228,9 @@ fn search(bench: &mut Bench<'_>) {
         // A third of the budget is reserved for that.
         let [runs, events] = [budget.runs, budget.events].map(|all| all - all / 3);
         bench.budget = Budget { runs, events };
+    }
+    if !is_measured && bench.control == Some(Control::FailsAlike) {
+        bench.attempt_without(&["bug"]);
     }
     world::only_what_failed(bench);
     if !is_measured {
@@ -286,6 +294,8 @@ impl Loaded {
             return Ok(drawn?.text);
         }
         let draft = Draft::new(&self.whole).with(&["seed"], serde_json::json!(seed));
-        Ok(draft.with(&["title"], serde_json::json!(self.plan.title)).text())
+        Ok(draft
+            .with(&["title"], serde_json::json!(self.plan.title))
+            .text_with(self.sizes.as_ref()))
     }
 }

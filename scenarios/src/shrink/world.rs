@@ -26,16 +26,15 @@ pub(super) fn only_what_failed(bench: &mut Bench<'_>) {
     };
     let mut kept: Vec<Value> = expected.into_iter().filter(names).collect();
     let invariants = (bench.entry.invariants)();
-    if kept.is_empty() && invariants.iter().any(|one| one.name == property) {
+    let is_needed = !kept.is_empty();
+    if !is_needed && invariants.iter().any(|one| one.name == property) {
         // It is judged anyway; so the file says what it is about.
         kept.push(json!({ property: true }));
     }
-    let draft = match kept.is_empty() {
-        true => draft.without(&["expect"]),
-        false => Some(draft.with(&["expect"], json!(kept))),
-    };
-    if let Some(draft) = draft {
-        bench.attempt(&draft);
+    let is_kept = !kept.is_empty() && bench.attempt(&draft.with(&["expect"], json!(kept)));
+    // An added expectation can leave the control run inconclusive.
+    if !is_kept && !is_needed {
+        bench.attempt_without(&["expect"]);
     }
 }
 

@@ -18,8 +18,9 @@ pub(super) fn write(swarm: &Swarm, seed: u64, profile: &str) -> (String, Vec<&'s
         false => drawn.join(", "),
     };
     let head = format!(
-        "# Scenario generated from {} for seed {seed}: profile {profile}, {families}.\n",
-        swarm.scenario
+        "# Scenario generated from {} for seed {seed}: profile {profile}, {families}.\n{}\n",
+        swarm.scenario,
+        swarm.declared_sizes()
     );
     (head + &toml_text::document(&day), drawn)
 }

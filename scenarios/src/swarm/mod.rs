@@ -29,6 +29,7 @@ use crate::load::{Loaded, Request, load_text};
 use crate::read::Desk;
 use crate::report::Report;
 use crate::resolve::each;
+use crate::sizes::Sizes;
 use crate::tree::Path;
 use crate::values::Names;
 use dice::Dice;
@@ -189,6 +190,10 @@ impl Swarm {
             config: plan.config.clone(),
             own_configs: own_configs(plan),
         }))
+    }
+
+    fn declared_sizes(&self) -> Sizes {
+        Sizes::default().with((self.entry.roles)()[0].plural, self.sizes.iter().copied())
     }
 
     fn profile(&self, seed: u64) -> &'static str {

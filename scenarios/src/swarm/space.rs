@@ -8,6 +8,7 @@ use super::families::FAMILIES;
 use super::{day, heal_time};
 use crate::load::{Loaded, Request, load_text};
 use crate::report::Report;
+use crate::sizes::Sizes;
 use crate::toml_text;
 
 /// Generates and loads variants of a scenario as JSON documents. Unstable.
@@ -48,18 +49,24 @@ impl SearchSpace<'_> {
     pub fn load(self, variant: &Map<String, Value>, seed: u64) -> Result<(String, Plan), Report> {
         let name = &self.0.plan.scenario;
         let text = format!(
-            "# Scenario generated from {} for seed {seed}: profile guided.\n{}",
+            "# Scenario generated from {} for seed {seed}: profile guided.\n{}\n{}",
             name.replace(char::is_control, " "),
+            self.sizes(),
             toml_text::document(variant)
         );
-        self.parse(&text).map(|plan| (text, plan))
+        let plan = load_text(text.as_bytes(), &Request::of(name), &self.0.catalog)?.plan;
+        Ok((text, plan))
     }
 
-    /// Loads the plan from the text of a variant.
-    ///
-    /// # Errors
-    /// Returns the diagnostics of an invalid variant.
-    pub fn parse(self, text: &str) -> Result<Plan, Report> {
-        Ok(load_text(text.as_bytes(), &Request::of(&self.0.plan.scenario), &self.0.catalog)?.plan)
+    /// The sizes to which a variant may shrink: the same as for the scenario itself.
+    fn sizes(self) -> Sizes {
+        match (&self.0.swarm, &self.0.sizes) {
+            (Some(swarm), _) => swarm.declared_sizes(),
+            (None, Some(sizes)) => sizes.clone(),
+            (None, None) => {
+                let servers = self.0.plan.nodes.iter().filter(|node| node.role == 0).count();
+                Sizes::default().with((self.0.entry.roles)()[0].plural, (1..).take(servers))
+            }
+        }
     }
 }

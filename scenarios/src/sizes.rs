@@ -1,0 +1,53 @@
+//! The cluster sizes that a scenario generator declares, which shrinking stays within. Not a stable API.
+//!
+//! A generated scenario has one size, so a directive in its text carries the others:
+//! `# cluster-sizes: {"servers":[3,5]}`.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use serde_json::json;
+
+use crate::generated::is_swarm_header;
+use crate::source::Sources;
+
+const DIRECTIVE: &str = "# cluster-sizes:";
+
+/// The permitted node counts by role. `Display` writes the directive, without a line break.
+#[derive(Clone, Debug, Default)]
+pub struct Sizes(BTreeMap<String, Vec<u32>>);
+
+impl Sizes {
+    /// Declares the node counts of a role, by its key in `[cluster]`.
+    #[must_use]
+    pub fn with(mut self, plural: &str, counts: impl IntoIterator<Item = u32>) -> Sizes {
+        let mut counts: Vec<u32> = counts.into_iter().collect();
+        counts.sort_unstable();
+        counts.dedup();
+        self.0.insert(plural.to_owned(), counts);
+        self
+    }
+
+    /// Reads the directive of a scenario or a file that it extends. If the directive is malformed, or
+    /// an earlier release generated the file without one, no role is listed.
+    pub(crate) fn read(sources: &Sources) -> Option<Sizes> {
+        let mut lines = sources.0.iter().flat_map(|source| source.text.lines());
+        match lines.clone().find_map(|line| line.strip_prefix(DIRECTIVE)) {
+            Some(counts) => Some(Sizes(serde_json::from_str(counts).unwrap_or_default())),
+            None => lines.any(is_swarm_header).then(Sizes::default),
+        }
+    }
+
+    /// Whether a role may shrink to `count` nodes. Unless it is listed, the protocol's first role keeps
+    /// its size and any other role is unrestricted.
+    pub(crate) fn permits(&self, role: usize, plural: &str, count: usize) -> bool {
+        let has_count = |counts: &Vec<u32>| counts.iter().any(|one| *one as usize == count);
+        self.0.get(plural).map_or(role > 0, has_count)
+    }
+}
+
+impl fmt::Display for Sizes {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{DIRECTIVE} {}", json!(self.0))
+    }
+}
