@@ -55,8 +55,10 @@
 #![deny(missing_docs)]
 
 pub mod assertions;
+mod case;
 pub mod exhaustive;
 pub mod explore;
+mod planted;
 #[cfg(feature = "prop")]
 pub mod prop;
 mod property;

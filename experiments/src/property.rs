@@ -1,20 +1,23 @@
 //! Property tests over scenarios and seeds, for `#[test]` functions.
 
-use std::fmt::Write as _;
-
 use rehearsal_scenarios::shrink::{Budget, Refused, Runner, Shrunk};
 use rehearsal_scenarios::{Loaded, Request, Variants, load_all, load_all_text, load_text};
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::{Plan, Watch};
-use rehearsal_sim::record::{Head, Judgement, Record, ViolationKind};
+use rehearsal_sim::record::{Head, Record, ViolationKind};
 
+use crate::case::{Case, Misses, names_bug, no_verdict};
 use crate::determinism::{self, REPEAT};
-use crate::evidence::{Totals, is_unexercised};
-use crate::text::path_argument;
+use crate::evidence::Totals;
+use crate::planted::is_bug_search;
+use crate::text::{counted, path_argument};
 use crate::violations::violations;
 
 /// The shrinking budget of a failed test. It is small because proptest reruns failures many times.
 pub(crate) const BUDGET: Budget = Budget { runs: 600, events: 600_000 };
+
+/// The name of a scenario that is given as text.
+const IN_MEMORY: &str = "the scenario below";
 
 /// Runs a scenario, given as text, with every seed and asserts its properties and expectations.
 ///
@@ -23,7 +26,8 @@ pub(crate) const BUDGET: Budget = Budget { runs: 600, events: 600_000 };
 /// # Panics
 /// On the first failing seed. The message contains the violation, its causal chain, a minimized
 /// scenario and the command to reproduce it. Also panics if a property is inconclusive, the scenario is
-/// invalid, or there are no seeds.
+/// invalid, or there are no seeds. With a planted bug, a seed that never reaches it is skipped, but
+/// some seed must reach it.
 #[track_caller]
 pub fn check(scenario: &str, seeds: impl IntoIterator<Item = u64>, catalog: &[Entry]) {
     if let Err(failure) = check_text(scenario, &mut seeds.into_iter(), catalog, Some(BUDGET)) {
@@ -36,6 +40,12 @@ pub fn check(scenario: &str, seeds: impl IntoIterator<Item = u64>, catalog: &[En
 ///
 /// # Errors
 /// The message that [`check`] panics with.
+///
+/// # Panics
+/// With a planted bug, an error always means that the bug was found: a seed fails with it and not without
+/// it. Any other failure panics, such as an invalid scenario or a bug that no seed reached. This does not
+/// apply to a valid scenario that expects `violates`, where `Ok` means that the bug was found.
+#[track_caller]
 pub fn try_check(
     scenario: &str,
     seeds: impl IntoIterator<Item = u64>,
@@ -100,19 +110,21 @@ fn smaller(loaded: &Loaded, head: &Head, search: Search<'_>) -> String {
 /// The catalog and budget for shrinking, if it is enabled.
 type Search<'a> = Option<(&'a [Entry], Budget)>;
 
+#[track_caller]
 fn check_text(
     scenario: &str,
     seeds: &mut dyn Iterator<Item = u64>,
     catalog: &[Entry],
     budget: Option<Budget>,
 ) -> Result<(), String> {
-    let request = Request::of("the scenario below");
-    let variants = load_all_text(scenario.as_bytes(), &request, catalog)
-        .map_err(|report| format!("invalid scenario:\n{report}"))?;
+    let variants = match load_all_text(scenario.as_bytes(), &Request::of(IN_MEMORY), catalog) {
+        Ok(variants) => variants,
+        Err(report) => {
+            return Err(no_verdict(format!("invalid scenario:\n{report}"), names_bug(scenario)));
+        }
+    };
     let search = budget.map(|budget| (catalog, budget));
-    check_points(&variants, seeds, "FILE", search).map_err(|failure| {
-        format!("{failure}where FILE has this text:\n\n{}\n", scenario.trim_end())
-    })
+    check_points(&variants, seeds, Source::Text(scenario), search)
 }
 
 /// Like [`check`], for a scenario file (relative to the crate under test) or a bundled scenario
@@ -122,16 +134,13 @@ fn check_text(
 /// As [`check`] does.
 #[track_caller]
 pub fn check_file(source: &str, seeds: impl IntoIterator<Item = u64>, catalog: &[Entry]) {
-    let result = load_all(&Request::of(source), catalog)
-        .map_err(|report| format!("{source} is not a valid scenario:\n{report}"))
-        .and_then(|variants| {
-            check_points(
-                &variants,
-                &mut seeds.into_iter(),
-                &path_argument(source),
-                Some((catalog, BUDGET)),
-            )
-        });
+    let result = match load_all(&Request::of(source), catalog) {
+        Ok(variants) => {
+            let search = Some((catalog, BUDGET));
+            check_points(&variants, &mut seeds.into_iter(), Source::File(source), search)
+        }
+        Err(report) => Err(format!("{source} is not a valid scenario:\n{report}")),
+    };
     if let Err(failure) = result {
         panic!("{failure}");
     }
@@ -140,95 +149,109 @@ pub fn check_file(source: &str, seeds: impl IntoIterator<Item = u64>, catalog: &
 /// Loads a generated scenario and plans the run with its own seed.
 #[cfg(feature = "prop")]
 pub(crate) fn load_case(scenario: &str, catalog: &[Entry]) -> Result<(Entry, Plan, u64), String> {
-    let loaded = load_text(scenario.as_bytes(), &Request::of("the scenario below"), catalog)
+    let request = Request::of(IN_MEMORY);
+    let loaded = load_text(scenario.as_bytes(), &request, catalog)
         .map_err(|report| format!("invalid scenario:\n{report}"))?;
     let seed = loaded.plan.seed;
     let plan = loaded.plan_for(seed).map_err(|report| report.to_string())?;
     Ok((loaded.entry, Plan::clone(&plan), seed))
 }
 
-/// The first violated property or undecided expectation of a generated scenario. Random faults can
-/// leave an expectation with nothing to examine, which is no counterexample.
-#[cfg(feature = "prop")]
-pub(crate) fn violated(head: &Head) -> Option<String> {
-    let undecided =
-        head.expectations.iter().find(|one| one.holds.is_none() && !is_unexercised(head));
-    head.violations
-        .first()
-        .map(|one| one.property.clone())
-        .or(undecided.map(|one| one.expect.clone()))
-}
-
-/// Checks a generated scenario with its own seed.
-#[cfg(feature = "prop")]
-pub(crate) fn try_check_own_seed(scenario: &str, catalog: &[Entry]) -> Result<(), String> {
-    let (entry, plan, seed) = load_case(scenario, catalog)?;
-    let head = (entry.run)(&plan, seed, &Watch::QUIET).head;
-    violated(&head).map_or(Ok(()), |_| try_check(scenario, [head.seed], catalog))
-}
-
-/// Every point of the scenario's matrix, or the scenario itself where it has none.
+/// Checks every point of the scenario's matrix, or the scenario itself if it has none. A counterexample
+/// at any point takes precedence over an inconclusive point.
+#[track_caller]
 fn check_points(
     variants: &Variants,
     seeds: &mut dyn Iterator<Item = u64>,
-    file: &str,
+    source: Source<'_>,
     search: Search<'_>,
 ) -> Result<(), String> {
+    let mut reason = None;
     if let [only] = variants.points.as_slice() {
-        return check_seeds(only, seeds, file, search);
+        reason = check_seeds(only, seeds, source, search)?;
+    } else {
+        let seeds: Vec<u64> = seeds.collect();
+        for loaded in &variants.points {
+            reason = reason.or(check_seeds(loaded, &mut seeds.iter().copied(), source, search)?);
+        }
     }
-    let seeds: Vec<u64> = seeds.collect();
-    let mut points = variants.points.iter();
-    points.try_for_each(|loaded| check_seeds(loaded, &mut seeds.iter().copied(), file, search))
+    let Some(reason) = reason else { return Ok(()) };
+    Err(no_verdict(reason, variants.points.iter().any(|loaded| is_bug_search(&loaded.plan))))
 }
 
+/// Returns a counterexample as the error. Otherwise returns why the runs are no pass, if they are none.
 fn check_seeds(
     loaded: &Loaded,
     seeds: &mut dyn Iterator<Item = u64>,
-    file: &str,
+    source: Source<'_>,
     search: Search<'_>,
-) -> Result<(), String> {
-    let (mut count, mut evidence) = (0, Totals::default());
+) -> Result<Option<String>, String> {
+    let (mut count, mut evidence, mut misses) = (0, Totals::default(), Misses::default());
     for seed in seeds {
         count += 1;
-        let plan = loaded.plan_for(seed);
-        let plan = plan.map_err(|report| {
-            format!("the scenario generated for seed {seed} is invalid:\n{report}")
-        })?;
+        let plan = match loaded.plan_for(seed) {
+            Ok(plan) => plan,
+            Err(report) => {
+                let reason =
+                    format!("the scenario generated for seed {seed} is invalid:\n{report}");
+                return Ok(Some(reason));
+            }
+        };
         let run = |watch: &Watch| (loaded.entry.run)(&plan, seed, watch);
         let record = match count % REPEAT {
             0 => determinism::run_twice::<String>(&Watch::QUIET, |watch| Ok(run(watch)))?,
             _ => run(&Watch::QUIET),
         };
-        evidence.add(&Totals::of(&record.head));
-        let is_excused = loaded.swarm.is_some() && is_unexercised(&record.head);
-        if record.head.verdict != Judgement::Pass && !is_excused {
-            // The causal chain needs a trace.
-            let (told, reproduce) = failure(loaded, &record.head, &run(&Watch::TRACED), file);
-            return Err(told + &smaller(loaded, &record.head, search) + &reproduce);
+        let head = &record.head;
+        evidence.add(&Totals::of(head));
+        let reproduce = || source.reproduce(head, loaded.point.as_ref().map(|point| point.number));
+        let case = Case::of(&loaded.entry, &plan, head, loaded.swarm.is_some());
+        if let Case::Violated(..) = case {
+            let failure = failure(&loaded.entry, &plan, head);
+            return Err(failure + &smaller(loaded, head, search) + &reproduce());
         }
+        misses.add(&case, head, &name(head), reproduce);
     }
-    if let Some(name) = evidence.unexercised() {
-        return Err(format!("inconclusive: `{name}` examined nothing with any seed\n"));
+    if count == 0 {
+        return Ok(Some("there are no seeds to run".to_owned()));
     }
-    if count == 0 { Err("there are no seeds to run".to_owned()) } else { Ok(()) }
+    let runs = format!("{} of {}", counted(count, "seed"), loaded.plan.title);
+    Ok(misses.why_inconclusive(is_bug_search(&loaded.plan), &runs).or_else(|| {
+        let name = evidence.unexercised()?;
+        Some(format!("inconclusive: `{name}` examined nothing with any seed\n"))
+    }))
 }
 
-/// The description of a run that did not pass, and the command to reproduce it.
-fn failure(loaded: &Loaded, head: &Head, traced: &Record, file: &str) -> (String, String) {
-    let mut text = format!("{} (seed {})\n", head.title, head.seed);
-    text += &violations(traced, &head.violations, None);
-    if head.violations.is_empty() {
-        for measured in head.expectations.iter().filter(|measured| measured.holds.is_none()) {
-            writeln!(text, "\nundecided: {}\n  what:     {}", measured.expect, measured.measured)
-                .expect("a string takes text");
-        }
+fn name(head: &Head) -> String {
+    format!("{} (seed {})", head.title, head.seed)
+}
+
+/// Describes the violations of a run. It repeats the run, because a causal chain needs a trace.
+pub(crate) fn failure(entry: &Entry, plan: &Plan, head: &Head) -> String {
+    let traced = (entry.run)(plan, head.seed, &Watch::TRACED);
+    let text = format!("{}\n{}", name(head), violations(&traced, &head.violations, None));
+    anstream::adapter::strip_str(&text).to_string()
+}
+
+/// How a test received its scenario.
+#[derive(Clone, Copy)]
+pub(crate) enum Source<'a> {
+    File(&'a str),
+    Text(&'a str),
+}
+
+impl Source<'_> {
+    /// The instructions to repeat a run, at a matrix point if there is one.
+    pub(crate) fn reproduce(self, head: &Head, point: Option<u32>) -> String {
+        let (file, text) = match self {
+            Source::File(path) => (path_argument(path), String::new()),
+            Source::Text(text) => {
+                ("FILE".to_owned(), format!("where FILE has this text:\n\n{}\n", text.trim_end()))
+            }
+        };
+        let is_random = head.violations.iter().any(|one| one.kind == ViolationKind::Nondeterminism);
+        let twice = if is_random { " --twice" } else { "" };
+        let point = point.map(|number| format!(" --point {number}")).unwrap_or_default();
+        format!("\nreproduce: cargo run -- run {file} --seed {}{point}{twice}\n{text}", head.seed)
     }
-    let is_random = |kind| kind == ViolationKind::Nondeterminism;
-    let twice = if head.violations.iter().any(|one| is_random(one.kind)) { " --twice" } else { "" };
-    let seed = head.seed;
-    let point = loaded.point.as_ref().map(|point| format!(" --point {}", point.number));
-    let point = point.unwrap_or_default();
-    let reproduce = format!("\nreproduce: cargo run -- run {file} --seed {seed}{point}{twice}\n");
-    (anstream::adapter::strip_str(&text).to_string(), reproduce)
 }

@@ -113,3 +113,27 @@ fn mistakes_are_told() {
     let said = place.run(&["hunt", "stale-answer", "--seeds", "9..3"]).exits(2);
     assert!(said.err.contains("smaller number first"), "{}", said.err);
 }
+
+#[test]
+fn a_failure_that_the_bug_does_not_cause_is_no_detection() {
+    let place = Place::new();
+    // Without a network, no operation succeeds. The bug's code runs, but is not the cause.
+    let scenario = "protocol = 'raft'\nduration = '8s'\nnetwork.loss = 1\nworkload.rate = '5/s'\n";
+    place.write("lossy.toml", scenario);
+    let hunt = "hunt vote-not-persisted --scenario lossy.toml";
+    let output = place.run_line(&format!("{hunt} --seeds 0..3 --json")).exits(3);
+    let row = &output.json()["rows"][0];
+    assert_eq!((&row["found"], &row["unrelated_failures"]), (&0.into(), &3.into()), "{row}");
+    assert_eq!(row["outcome"], "fails_without_bug");
+    assert!(output.err.contains("3 of 3 seeds also fail without the bug"), "{}", output.err);
+
+    let guided = format!("{hunt} --strategy guided --runs 3 --swarm-runs 3 --json");
+    let row = &place.run_line(&guided).exits(3).json()["rows"][0];
+    assert!(row["guided"].is_null() && row["swarm"].is_null(), "{row}");
+
+    for (command, code) in [("explore --runs 3", 3), ("sweep --seeds 0..3 --no-shrink", 1)] {
+        let line = format!("{command} lossy.toml --bug vote-not-persisted");
+        let out = place.run_line(&line).exits(code).out;
+        assert!(out.contains("also fails without the bug"), "{out}");
+    }
+}

@@ -20,6 +20,7 @@ use rehearsal_sim::simulation::explore::Coverage;
 
 pub use self::report::{Counterexample, Report, Statistics};
 use self::search::{End, Search};
+use crate::planted::UNRELATED;
 
 /// The resources of a search. Reaching a limit makes it inconclusive.
 #[derive(Clone, Debug)]
@@ -95,6 +96,7 @@ pub fn check(scenario: &str, catalog: &[Entry]) -> Report {
 }
 
 /// Visits the states within a scenario's bounds in breadth-first order, until a property is violated.
+/// With a planted bug, the search is inconclusive if that execution also fails without the bug.
 ///
 /// # Errors
 /// See [`Error`]. A violation is not an error.
@@ -119,7 +121,12 @@ pub fn explore(loaded: &Loaded, options: &Options) -> Result<Report, Error> {
         End::MemoryLimit => inconclusive.push("the memory limit was reached".to_owned()),
         End::Violation(property, steps) => {
             settings.overrides.extend(coverage.is_random.then(|| format!("seed={}", plan.seed)));
-            counterexample = Some(script::replay(loaded, &settings.overrides, property, steps)?);
+            counterexample = script::replay(loaded, &settings.overrides, property, steps)?;
+            if counterexample.is_none() {
+                inconclusive.push(format!(
+                    "the shortest counterexample {UNRELATED}, so search without the bug first"
+                ));
+            }
             coverage.properties.iter_mut().for_each(|(name, tested)| *tested |= name == property);
         }
     }

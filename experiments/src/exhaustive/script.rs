@@ -1,16 +1,18 @@
 //! Replays a counterexample on the engine and records it as a script.
 
+use rehearsal_scenarios::control::{has_bugs, without_bugs};
 use rehearsal_scenarios::{Loaded, Request, load_text};
 
 use super::{Counterexample, Error};
 
-/// The cluster is built from `overrides` alone, as `rehearsal script` builds it.
+/// The cluster is built from `overrides` alone, as `rehearsal script` builds it. Returns `None` if
+/// the steps also violate a property without the planted bug.
 pub(super) fn replay(
     loaded: &Loaded,
     overrides: &[String],
     property: &str,
     steps: &[Vec<String>],
-) -> Result<Counterexample, Error> {
+) -> Result<Option<Counterexample>, Error> {
     let protocol = loaded.entry.name;
     let text = format!("protocol = \"{protocol}\"\nduration = \"1h\"\n");
     let request = Request { set: overrides, ..Request::of("the script's cluster") };
@@ -32,10 +34,24 @@ pub(super) fn replay(
             script.extend(lines.filter(|line| !line.is_empty()).flat_map(|line| [line, "\n"]));
         }
     }
-    match stage.violations().iter().find(|violation| violation.property == property) {
-        Some(violation) => {
-            Ok(Counterexample { violation: violation.clone(), steps: steps.len(), script })
-        }
-        None => Err(Error::NotReproduced(script)),
+    let Some(violation) = stage.violations().iter().find(|one| one.property == property) else {
+        return Err(Error::NotReproduced(script));
+    };
+    if has_bugs(&cluster.plan) && fails_without_bugs(&cluster, steps) {
+        return Ok(None);
     }
+    Ok(Some(Counterexample { violation: violation.clone(), steps: steps.len(), script }))
+}
+
+/// Without the bug, a step may be impossible, such as the delivery of a message that was never sent. The
+/// execution ends there.
+fn fails_without_bugs(cluster: &Loaded, steps: &[Vec<String>]) -> bool {
+    let plan = without_bugs(&cluster.plan);
+    let mut stage = (cluster.entry.stage)(&plan);
+    for command in steps.iter().flatten() {
+        if stage.command(&Vec::from_iter(command.split_whitespace())).is_err() {
+            break;
+        }
+    }
+    !stage.violations().is_empty()
 }

@@ -8,6 +8,7 @@ use rehearsal_sim::record::{Judgement, Record};
 
 use crate::error::Failure;
 use crate::evidence::Totals;
+use crate::planted::UNRELATED;
 use crate::runner::Options;
 
 /// A guided search. Its result depends only on the scenario, the seed and the number of runs.
@@ -64,7 +65,8 @@ impl Guided {
         Guided { options, ..self }
     }
 
-    /// Searches until the first violation or the run limit.
+    /// Searches until the first violation or the run limit. With a planted bug, a violation counts only
+    /// if the schedule does not fail without the bug.
     ///
     /// # Errors
     /// Fails if generated settings conflict with the scenario, or if a violation does not
@@ -91,6 +93,9 @@ pub struct Exploration {
     pub evidence: Totals,
     passed_runs: u64,
     undecided_runs: u64,
+    /// The first violation of a schedule that also fails without its planted bug.
+    unrelated: Option<String>,
+    unrelated_runs: u64,
     called_operations: u64,
     successful_operations: u64,
     /// Why the first inconclusive run was inconclusive.
@@ -122,6 +127,8 @@ impl Exploration {
         let Totals { properties, expectations, .. } = &self.evidence;
         if self.counterexample.is_some() {
             None
+        } else if let Some(violation) = &self.unrelated {
+            Some(format!("a schedule {UNRELATED}, so search without the bug first; {violation}"))
         } else if self.undecided_runs > 0 {
             Some(format!("a check was undecided in {} of {} runs", self.undecided_runs, self.runs))
         } else if let Some(expectation) = self.evidence.unexercised() {

@@ -8,16 +8,18 @@ use rehearsal_sim::record::{Judgement, ViolationKind};
 use rehearsal_sim::sort::CompactSort;
 
 use crate::error::Failure;
-use crate::exec;
 use crate::progress::Task;
 use crate::runner::{Event, Options, Runner};
 use crate::statistics::{Ratio, Split};
+use crate::{exec, planted};
 
 /// The result of one seed.
 struct Row {
     /// The properties that it broke; empty where it found nothing.
     broke: Vec<(String, ViolationKind)>,
     inconclusive: bool,
+    /// Whether it violates a property, but also fails without the bug.
+    is_unrelated: bool,
     /// How often the planted decision was taken.
     evaluations: u64,
     /// The enabled fault families, if each was chosen independently.
@@ -32,6 +34,8 @@ pub(super) struct Tally {
     /// The seeds that found it, in order.
     pub(super) found: Vec<u64>,
     pub(super) inconclusive: u64,
+    /// How many seeds violate a property, but also fail without the bug.
+    pub(super) unrelated: u64,
     pub(super) evaluations: u64,
     /// In how many seeds the planted decision was taken at all.
     pub(super) reached: u64,
@@ -49,12 +53,15 @@ impl Row {
         let plan = drawn.as_ref().map_or(&loaded.plan, |drawn| &drawn.plan);
         let head = exec::run(&loaded.entry, plan, seed, &options.watch())?.head;
         let found = head.violations.iter().filter(|one| one.kind != ViolationKind::Expectation);
+        let broke: Vec<_> = found.map(|one| (one.property.clone(), one.kind)).collect();
+        let is_unrelated = !broke.is_empty()
+            && planted::is_unrelated(&loaded.entry, plan, &head, &options.watch())?;
         let by_coins = |profile: &str| ["swarm", "points"].contains(&profile);
-        let evaluations = head.metrics.get("bug_evaluations").copied().unwrap_or(0);
         Ok(Row {
-            broke: found.map(|one| (one.property.clone(), one.kind)).collect(),
+            broke: if is_unrelated { Vec::new() } else { broke },
             inconclusive: head.verdict == Judgement::Inconclusive,
-            evaluations: u64::try_from(evaluations).unwrap_or(0),
+            is_unrelated,
+            evaluations: planted::evaluations(&head).unwrap_or(0),
             families: drawn.filter(|drawn| by_coins(drawn.profile)).map(|drawn| drawn.families),
         })
     }
@@ -94,6 +101,7 @@ impl Tally {
         let found = u64::from(!row.broke.is_empty());
         self.seeds += 1;
         self.inconclusive += u64::from(row.inconclusive);
+        self.unrelated += u64::from(row.is_unrelated);
         self.evaluations = self.evaluations.saturating_add(row.evaluations);
         self.reached += u64::from(row.evaluations > 0);
         if found == 1 {

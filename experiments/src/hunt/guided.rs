@@ -1,14 +1,12 @@
 //! Hunts a planted bug with guided search, and with the plain swarm for comparison.
 
-use rehearsal_scenarios::{Loaded, SearchSpace};
-use rehearsal_sim::record::Judgement;
+use rehearsal_scenarios::Loaded;
 use serde::Serialize;
 
 use super::Target;
 use super::campaign::Tally;
 use crate::error::Failure;
-use crate::exec;
-use crate::explore::{Counterexample, Guided};
+use crate::explore::Guided;
 use crate::runner::Options;
 
 /// The settings of a guided hunt.
@@ -51,14 +49,9 @@ impl Target {
             .runs(limits.runs)
             .options(options)
             .search(loaded)?;
-        let (mut property, mut inconclusive) = (None, result.why_inconclusive());
-        if let Some(found) = &result.counterexample {
-            if fails_without_bugs(loaded, found, options)? {
-                inconclusive = Some("the counterexample also fails without the bug".to_owned());
-            } else {
-                property = found.record.head.violations.first().map(|one| one.property.clone());
-            }
-        }
+        let violation =
+            result.counterexample.as_ref().and_then(|found| found.record.head.violations.first());
+        let property = violation.map(|one| one.property.clone());
         let mut tally = Tally::default();
         if limits.swarm_runs > 0 {
             tally.run(loaded, 0..limits.swarm_runs, true, options)?;
@@ -69,18 +62,7 @@ impl Target {
             guided: property.is_some().then_some(result.runs),
             property,
             swarm: tally.found.first().map(|seed| seed + 1),
-            inconclusive,
+            inconclusive: result.why_inconclusive(),
         })
     }
-}
-
-fn fails_without_bugs(
-    loaded: &Loaded,
-    found: &Counterexample,
-    options: Options,
-) -> Result<bool, Failure> {
-    let mut plan = SearchSpace(loaded).parse(&found.scenario)?;
-    plan.bugs.clear();
-    Ok(exec::run(&loaded.entry, &plan, plan.seed, &options.watch())?.head.verdict
-        == Judgement::Fail)
 }

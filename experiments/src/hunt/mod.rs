@@ -134,6 +134,7 @@ impl Target {
         let (triggers, suppressors) = tally.ratios().into_iter().partition(Ratio::is_trigger);
         let outcome = match (found, tally.evaluations) {
             (0, 0) => Outcome::NeverReached,
+            (0, _) if tally.unrelated > 0 => Outcome::FailsWithoutBug,
             (0, _) => Outcome::NotFound,
             _ => Outcome::Found,
         };
@@ -157,6 +158,7 @@ impl Target {
             seeds: tally.seeds,
             found,
             inconclusive: tally.inconclusive,
+            unrelated_failures: tally.unrelated,
             first_seed: tally.found.first().copied(),
             rate: Share::of(found, tally.seeds),
             evaluations: tally.evaluations,

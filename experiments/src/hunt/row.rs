@@ -27,6 +27,8 @@ pub struct Row {
     /// How many of them found it.
     pub found: u64,
     pub inconclusive: u64,
+    /// How many seeds also fail without the bug. They do not count as found.
+    pub unrelated_failures: u64,
     /// The lowest seed that found it.
     pub first_seed: Option<u64>,
     pub rate: Share,
@@ -50,6 +52,8 @@ pub enum Outcome {
     NotFound,
     /// The planted decision was never taken: nothing is proved.
     NeverReached,
+    /// Every seed that failed also fails without the bug.
+    FailsWithoutBug,
 }
 
 /// The smallest plan that shows the bug.

@@ -3,7 +3,10 @@
 use std::fmt::{self, Write as _};
 use std::sync::Arc;
 
+use rehearsal_scenarios::sizes::Sizes;
 use rehearsal_sim::sort::CompactSort;
+
+use crate::case::names_bug;
 
 /// A generated scenario. Both `Display` and `Debug` print a runnable scenario file.
 #[derive(Clone)]
@@ -42,6 +45,14 @@ pub(super) struct Frame {
     /// Tables of the test's own.
     pub(super) tables: String,
     pub(super) expectations: Vec<String>,
+    pub(super) sizes: Sizes,
+}
+
+impl Frame {
+    /// Whether the test plants a bug, in all nodes or through its own tables.
+    pub(super) fn has_bug(&self) -> bool {
+        self.bug.is_some() || names_bug(&self.tables)
+    }
 }
 
 /// The network conditions.
@@ -144,6 +155,7 @@ impl fmt::Display for Day {
         if let Some(bug) = &frame.bug {
             writeln!(f, "bug = \"{bug}\"")?;
         }
+        writeln!(f, "{}", frame.sizes)?;
         if !self.roles.is_empty() {
             writeln!(f, "\n[cluster]")?;
             for (role, count) in &self.roles {

@@ -15,6 +15,7 @@ pub(crate) mod coverage;
 mod day;
 pub(crate) mod faults;
 mod regressions;
+mod run;
 mod runner;
 pub(crate) mod scenarios;
 mod search;

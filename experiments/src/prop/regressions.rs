@@ -2,11 +2,15 @@
 
 use std::path::{Path, PathBuf};
 
+use rehearsal_scenarios::control::has_bugs;
 use rehearsal_scenarios::text::{MAX_SOURCE_BYTES, read_file};
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::sort::CompactSort;
 
-use crate::property;
+use super::day::Frame;
+use super::run::Run;
+use crate::case::{Case, Misses, no_verdict};
+use crate::property::Source;
 
 /// The scenario files in a folder, sorted by name.
 fn files(folder: &Path) -> Vec<PathBuf> {
@@ -23,19 +27,55 @@ fn files(folder: &Path) -> Vec<PathBuf> {
     files
 }
 
-/// Replays the regression files of a protocol, each with its own seed.
-pub(super) fn replay(folder: &Path, protocol: &str, catalog: &[Entry]) -> Result<(), String> {
+/// Replays the regression files of a protocol, each with its own seed. A test with a planted bug counts
+/// only the files that detect that bug.
+#[track_caller]
+pub(super) fn replay(folder: &Path, frame: &Frame, catalog: &[Entry]) -> Result<(), String> {
+    let mut misses = Misses::default();
     for path in files(folder) {
-        let text = read_file(&path, MAX_SOURCE_BYTES)
-            .map_err(|error| format!("cannot read {}: {error}", path.display()))?;
-        if !names_protocol(&text, protocol) {
-            continue;
+        let name = format!("regression case {}", path.display());
+        let (text, run) = match run_file(&path, &frame.protocol, catalog) {
+            Ok(Some(replayed)) => replayed,
+            Ok(None) => continue,
+            Err(why) => {
+                return Err(no_verdict(format!("cannot run {name}: {why}"), frame.has_bug()));
+            }
+        };
+        let head = &run.record.head;
+        let has_failed = match frame.has_bug() {
+            true => matches!(run.case, Case::Violated(..)) && has_same_bug(&run, frame),
+            false => !head.violations.is_empty(),
+        };
+        if has_failed {
+            return Err(format!("{name} fails again.\n\n{}", run.describe(&text)));
         }
-        property::try_check_own_seed(&text, catalog).map_err(|failure| {
-            format!("regression case {} fails again.\n\n{failure}", path.display())
-        })?;
+        if !frame.has_bug() {
+            misses.add(&run.case, head, &name, || Source::Text(&text).reproduce(head, None));
+        }
     }
-    Ok(())
+    misses.why_inconclusive(false, "the regression cases").map_or(Ok(()), Err)
+}
+
+/// The text of a file and its run; `None` if it belongs to another protocol.
+fn run_file(
+    path: &Path,
+    protocol: &str,
+    catalog: &[Entry],
+) -> Result<Option<(String, Run)>, String> {
+    let text = read_file(path, MAX_SOURCE_BYTES).map_err(|error| error.to_string())?;
+    if !names_protocol(&text, protocol) {
+        return Ok(None);
+    }
+    Run::of(&text, catalog, false).map(|run| Some((text, run)))
+}
+
+fn has_same_bug(Run { entry, plan, .. }: &Run, frame: &Frame) -> bool {
+    let known = (entry.bugs)();
+    match (plan.bugs.as_slice(), frame.bug.as_deref()) {
+        ([index], Some(name)) => known[*index].slug == name || known[*index].id == Some(name),
+        ([], None) => has_bugs(plan),
+        _ => false,
+    }
 }
 
 fn names_protocol(text: &str, protocol: &str) -> bool {
@@ -76,17 +116,20 @@ pub(super) fn keep(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::prop::Days;
 
     #[test]
     fn a_resaved_or_unreadable_file_is_not_skipped() {
         let folder = tempfile::tempdir().unwrap();
         let replayed = |bytes: &[u8]| {
             std::fs::write(folder.path().join("a.toml"), bytes).unwrap();
-            replay(folder.path(), "ping", &[])
+            replay(folder.path(), &Days::of("ping").frame, &[])
         };
         assert_eq!(replayed(b"protocol = \"raft\""), Ok(()));
         assert!(
-            replayed(b"\xef\xbb\xbfprotocol='ping' # a\r\n").unwrap_err().contains("fails again")
+            replayed(b"\xef\xbb\xbfprotocol='ping' # a\r\n")
+                .unwrap_err()
+                .contains("invalid scenario")
         );
         assert!(replayed(b"\n# \xfc").unwrap_err().contains("line 2"));
     }

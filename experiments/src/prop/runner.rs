@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use proptest::collection::vec;
 use proptest::prelude::*;
+use rehearsal_scenarios::sizes::Sizes;
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::time::Span;
 
@@ -13,6 +14,9 @@ use super::coverage::Coverage;
 use super::day::{Day, Frame};
 use super::search::Search;
 use super::{Fault, Latency, Network, Workload, fault, latency, network, workload};
+
+/// How many of a role's smallest node counts a scenario lists for the shrinker.
+const SHRINK_SIZES: usize = 100;
 
 /// A builder for a property test over generated scenarios.
 ///
@@ -50,6 +54,7 @@ impl Days {
                 bug: None,
                 tables: String::new(),
                 expectations: vec!["linearizable = true".to_owned()],
+                sizes: Sizes::default(),
             },
             roles: Vec::new(),
             network: network().boxed(),
@@ -62,9 +67,10 @@ impl Days {
         }
     }
 
-    /// Sets the range of node counts for a role, by its key in `[cluster]`.
+    /// Sets the range of node counts for a role, by its key in `[cluster]`. Shrinking stays within it.
     pub fn role(mut self, plural: &str, count: RangeInclusive<u32>) -> Days {
         self.roles.retain(|(known, _)| known != plural);
+        self.frame.sizes = self.frame.sizes.with(plural, count.clone().take(SHRINK_SIZES));
         self.roles.push((plural.to_owned(), count));
         self
     }
@@ -182,6 +188,11 @@ impl Days {
     ///
     /// # Errors
     /// The message that [`Days::check`] panics with.
+    ///
+    /// # Panics
+    /// With a planted bug, on any failure that is not a detection of that bug, as
+    /// [`Scenarios::try_check`](crate::authoring::Scenarios::try_check) does.
+    #[track_caller]
     pub fn try_check(self, catalog: &[Entry]) -> Result<(), String> {
         self.coverage(catalog).map(drop)
     }
@@ -190,10 +201,14 @@ impl Days {
     ///
     /// # Errors
     /// The message that [`Days::check`] panics with.
+    ///
+    /// # Panics
+    /// As [`Days::try_check`] does.
+    #[track_caller]
     pub fn coverage(mut self, catalog: &[Entry]) -> Result<Coverage, String> {
         self.find_first_role(catalog);
         let scenarios = self.strategy().prop_map(|day| day.toml()).boxed();
-        self.search.run(&self.frame.protocol, &scenarios, catalog)
+        self.search.run(&self.frame, &scenarios, catalog)
     }
 
     /// Faults on nodes hit those of the protocol's first role.

@@ -13,6 +13,7 @@ use rehearsal_sim::time::Span;
 use super::coverage::Coverage;
 use super::faults::{self, FaultKind, Targets};
 use super::{Day, Days, Latency, Network, Workload, search};
+use crate::case::no_verdict;
 
 /// A generated scenario.
 #[derive(Clone)]
@@ -65,7 +66,7 @@ impl Scenarios {
         Scenarios { entry, base, kinds: FaultKind::ALL.to_vec(), spared: Vec::new(), max_faults: 8 }
     }
 
-    /// Sets the range of node counts for a role, by its key in `[cluster]`.
+    /// Sets the range of node counts for a role, by its key in `[cluster]`. Shrinking stays within it.
     pub fn role(self, plural: &str, count: RangeInclusive<u32>) -> Self {
         Self { base: self.base.role(plural, count), ..self }
     }
@@ -180,9 +181,15 @@ impl Scenarios {
     ///
     /// # Errors
     /// The message that [`Scenarios::check`] panics with.
+    ///
+    /// # Panics
+    /// With a planted bug, an error always means that the bug was found: a scenario fails with it and
+    /// not without it. Any other failure panics, such as an unknown bug, a bug that no scenario reached
+    /// or an inconclusive result.
+    #[track_caller]
     pub fn try_check(self) -> Result<Coverage, String> {
         let scenarios = self.strategy().prop_map(|scenario| scenario.toml).boxed();
-        let coverage = self.base.search.run(self.entry.name, &scenarios, &[self.entry])?;
+        let coverage = self.base.search.run(&self.base.frame, &scenarios, &[self.entry])?;
         let Coverage { evidence, cases, .. } = &coverage;
         if evidence
             .properties
@@ -190,9 +197,9 @@ impl Scenarios {
             .chain(evidence.expectations.values())
             .all(|all| all.runs == 0)
         {
-            return Err(format!(
-                "inconclusive: nothing was checked in {cases} generated scenarios"
-            ));
+            let reason =
+                format!("inconclusive: nothing was checked in {cases} generated scenarios");
+            return Err(no_verdict(reason, self.base.frame.has_bug()));
         }
         Ok(coverage)
     }

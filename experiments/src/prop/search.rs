@@ -6,15 +6,17 @@ use std::path::PathBuf;
 
 use proptest::strategy::BoxedStrategy;
 use proptest::test_runner::{Config, RngAlgorithm, TestCaseError, TestError, TestRng, TestRunner};
+use rehearsal_scenarios::control::{Control, is_same_failure};
 use rehearsal_sim::catalog::Entry;
-use rehearsal_sim::plan::Watch;
+use rehearsal_sim::record::Violation;
 
 use super::coverage::Coverage;
+use super::day::Frame;
 use super::regressions;
-use crate::property;
-
-/// Takes the place of the violated property for a scenario that does not load.
-const INVALID: &str = "invalid scenario";
+use super::run::Run;
+use crate::case::{Case, Misses, no_verdict};
+use crate::property::{self, Source};
+use crate::text::counted;
 
 #[derive(Clone, Debug)]
 pub(super) struct Search {
@@ -33,50 +35,52 @@ impl Default for Search {
 }
 
 impl Search {
+    #[track_caller]
     pub(super) fn run(
         &self,
-        protocol: &str,
+        frame: &Frame,
         scenarios: &BoxedStrategy<String>,
         catalog: &[Entry],
     ) -> Result<Coverage, String> {
         if let Some(folder) = &self.regressions {
-            regressions::replay(folder, protocol, catalog)?;
+            regressions::replay(folder, frame, catalog)?;
         }
-        let entry = catalog.iter().find(|entry| entry.name == protocol);
-        let state = RefCell::new((entry.map(Coverage::new).unwrap_or_default(), None));
+        let entry = catalog.iter().find(|entry| entry.name == frame.protocol);
+        let coverage = entry.map(Coverage::new).unwrap_or_default();
+        let state = RefCell::new(State { coverage, ..State::default() });
         let outcome = self.runner().run(scenarios, |text| {
-            let has_failed = match &mut *state.borrow_mut() {
-                (coverage, smallest @ None) => {
-                    let property = violated(&text, catalog, Some(coverage));
-                    let runs_left = self.shrink_runs;
-                    *smallest =
-                        property.map(|property| Counterexample { property, text, runs_left });
-                    smallest.is_some()
-                }
-                (_, Some(smallest)) => smallest.shrink_to(text, catalog),
-            };
-            if has_failed { Err(TestCaseError::fail("violated")) } else { Ok(()) }
-        });
-        let (coverage, smallest) = state.into_inner();
-        let cases = coverage.cases;
-        match outcome {
-            Ok(()) => match coverage.evidence.unexercised() {
-                Some(name) => Err(format!(
-                    "inconclusive: `{name}` examined nothing in {cases} generated scenarios"
-                )),
-                None => Ok(coverage),
-            },
-            Err(TestError::Abort(why)) => Err(why.to_string()),
-            Err(TestError::Fail(_, text)) => {
-                // Without a counterexample, the run panicked outside the protocol.
-                let (property, text) =
-                    smallest.map_or((String::new(), text), |one| (one.property, one.text));
-                let (text, failure) = minimize(text, &property, cases + 1, catalog);
-                Err(match self.regressions.as_ref().filter(|_| property != INVALID) {
-                    Some(folder) => regressions::keep(folder, protocol, &property, &text, &failure),
-                    None => failure,
-                })
+            match state.borrow_mut().fails(text, self.shrink_runs, catalog) {
+                true => Err(TestCaseError::fail("violated")),
+                false => Ok(()),
             }
+        });
+        let State { coverage, misses, smallest, invalid } = state.into_inner();
+        let runs = counted(coverage.cases.into(), "generated scenario");
+        let reason = match (outcome, smallest) {
+            (_, Some(smallest)) => match smallest.minimize(coverage.cases + 1, catalog) {
+                Ok(found) => return Err(self.save(&frame.protocol, &found)),
+                Err(reason) => Some(reason),
+            },
+            (Err(TestError::Abort(why)), None) => Some(why.to_string()),
+            (Err(TestError::Fail(..)), None) if invalid.is_some() => invalid,
+            // The run panicked outside the protocol.
+            (Err(TestError::Fail(why, text)), None) => panic!("{why}\n\n{text}"),
+            (Ok(()), None) => misses.why_inconclusive(frame.has_bug(), &runs).or_else(|| {
+                let name = coverage.evidence.unexercised()?;
+                Some(format!("inconclusive: `{name}` examined nothing in {runs}"))
+            }),
+        };
+        match reason {
+            Some(reason) => Err(no_verdict(reason, frame.has_bug())),
+            None => Ok(coverage),
+        }
+    }
+
+    /// Saves a counterexample if regression files are enabled, and returns the failure message.
+    fn save(&self, protocol: &str, Minimized { property, text, failure }: &Minimized) -> String {
+        match &self.regressions {
+            Some(folder) => regressions::keep(folder, protocol, property, text, failure),
+            None => failure.clone(),
         }
     }
 
@@ -97,58 +101,88 @@ impl Search {
     }
 }
 
+#[derive(Default)]
+struct State {
+    coverage: Coverage,
+    misses: Misses,
+    smallest: Option<Counterexample>,
+    /// The diagnostics of a scenario that does not load.
+    invalid: Option<String>,
+}
+
+impl State {
+    /// Checks the next value of the strategy: a new case or, after a failure, a smaller one.
+    fn fails(&mut self, text: String, runs_left: u32, catalog: &[Entry]) -> bool {
+        if let Some(smallest) = &mut self.smallest {
+            return smallest.shrink_to(text, catalog);
+        }
+        if self.invalid.is_some() {
+            return false;
+        }
+        let is_traced = !self.coverage.missed_messages.is_empty();
+        match Run::of(&text, catalog, is_traced) {
+            Err(diagnostics) => self.invalid = Some(diagnostics),
+            Ok(Run { case: Case::Violated(violation, control), .. }) => {
+                self.smallest = Some(Counterexample { violation, control, text, runs_left });
+            }
+            Ok(Run { entry, plan, record, case }) => {
+                self.coverage.add(&entry, &plan, &record);
+                let name = format!("generated scenario {}", self.coverage.cases);
+                let reproduce = || Source::Text(&text).reproduce(&record.head, None);
+                self.misses.add(&case, &record.head, &name, reproduce);
+                return false;
+            }
+        }
+        true
+    }
+}
+
 struct Counterexample {
-    property: String,
+    violation: Violation,
+    control: Option<Control>,
     text: String,
     runs_left: u32,
 }
 
+struct Minimized {
+    property: String,
+    text: String,
+    failure: String,
+}
+
 impl Counterexample {
-    /// Adopts a smaller scenario if it violates the same property, and returns whether it did.
+    /// Adopts a smaller scenario if it has the same failure and a control run that is no worse.
+    /// Returns whether it did.
     fn shrink_to(&mut self, text: String, catalog: &[Entry]) -> bool {
         let Some(runs_left) = self.runs_left.checked_sub(1) else { return false };
         self.runs_left = runs_left;
-        let is_same = violated(&text, catalog, None).as_ref() == Some(&self.property);
-        if is_same {
-            self.text = text;
+        match Run::of(&text, catalog, false).map(|run| run.case) {
+            Ok(Case::Violated(violation, control))
+                if is_same_failure(&violation, &self.violation) && control <= self.control =>
+            {
+                (self.text, self.control) = (text, control);
+                true
+            }
+            _ => false,
         }
-        is_same
     }
-}
 
-/// Runs a scenario and returns the property that it violates. A run that passes adds to `coverage`.
-fn violated(text: &str, catalog: &[Entry], coverage: Option<&mut Coverage>) -> Option<String> {
-    let Ok((entry, plan, seed)) = property::load_case(text, catalog) else {
-        return Some(INVALID.to_owned());
-    };
-    let is_traced = coverage.as_ref().is_some_and(|coverage| !coverage.missed_messages.is_empty());
-    let trace_rows = if is_traced { Watch::TRACED.trace_rows } else { 0 };
-    let mut record = (entry.run)(&plan, seed, &Watch { trace_rows, ..Watch::QUIET });
-    // Tracing calls `Protocol::view`, whose panics must not change the verdict.
-    if is_traced && !record.head.violations.is_empty() {
-        record = (entry.run)(&plan, seed, &Watch::QUIET);
+    /// Shrinks the scenario further than its strategy can. Fails if the violation does not recur.
+    fn minimize(self, case: u32, catalog: &[Entry]) -> Result<Minimized, String> {
+        let property = self.violation.property;
+        let (.., seed) = property::load_case(&self.text, catalog)?;
+        let text = match crate::shrink(&self.text, seed, catalog, property::BUDGET) {
+            Ok(small) if small.violation.property == property => small.text,
+            _ => self.text,
+        };
+        let Some(failure) = Run::of(&text, catalog, false)?.failure(&text) else {
+            return Err(format!(
+                "{property} was violated, but not when the scenario ran again:\n\n{text}"
+            ));
+        };
+        let failure = format!("generated scenario {case} failed and was minimized.\n\n{failure}");
+        Ok(Minimized { property, text, failure })
     }
-    let property = property::violated(&record.head);
-    if let (None, Some(coverage)) = (&property, coverage) {
-        coverage.add(&entry, &plan, &record);
-    }
-    property
-}
-
-/// Shrinks a scenario further than its strategy can. Returns it with the failure message.
-fn minimize(text: String, property: &str, case: u32, catalog: &[Entry]) -> (String, String) {
-    let seed = property::load_case(&text, catalog).map(|(.., seed)| seed);
-    let text = match seed.map(|seed| crate::shrink(&text, seed, catalog, property::BUDGET)) {
-        Ok(Ok(small)) if small.violation.property == property => small.text,
-        _ => text,
-    };
-    let failure = match property::try_check_own_seed(&text, catalog) {
-        Err(failure) => format!("generated scenario {case} failed and was minimized.\n\n{failure}"),
-        Ok(()) => {
-            format!("{property} was violated, but not when the scenario ran again:\n\n{text}")
-        }
-    };
-    (text, failure)
 }
 
 /// Panics on a failure, and prints any gaps in the coverage.

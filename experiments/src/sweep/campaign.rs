@@ -12,6 +12,7 @@ use super::tally::Tally;
 use crate::determinism::{self, REPEAT};
 use crate::error::Failure;
 use crate::exec;
+use crate::planted::{self, UNRELATED};
 use crate::progress::Task;
 use crate::runner::{Event, Runner, lock};
 
@@ -77,8 +78,11 @@ impl Sweep<'_> {
             (self.config.options.watch(), |watch: &Watch| exec::run(entry, &plan, seed, watch));
         let record = if repeated { determinism::run_twice(&watch, run) } else { run(&watch) }?;
         let active = record.active_throughput(&plan);
+        let is_unrelated = planted::is_bug_search(&plan)
+            && planted::is_unrelated(entry, &plan, &record.head, &watch)?;
         let mut row = Row::of(record.head, &record.latencies, &record.series, repeated);
         row.metrics.extend(active.map(|rate| (Record::ACTIVE_THROUGHPUT.to_owned(), rate)));
+        row.evidence.warnings.extend(is_unrelated.then(|| (format!("the run {UNRELATED}"), 1)));
         let line = journal::text(&row);
         Ok((row, Some(line)))
     }

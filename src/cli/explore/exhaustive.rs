@@ -61,12 +61,9 @@ pub(super) fn main(catalog: &[Entry], args: &super::Args) -> Result<Exit, Failur
             (Exit::Held, GREEN, "PASS", "the bounds were exhausted without a violation")
         }
         Judgement::Fail => (Exit::Violated, RED, "FAIL", "found a shortest counterexample"),
-        Judgement::Inconclusive => (
-            Exit::Inconclusive,
-            YELLOW,
-            "INCONCLUSIVE",
-            "no violation, but the check is incomplete",
-        ),
+        Judgement::Inconclusive => {
+            (Exit::Inconclusive, YELLOW, "INCONCLUSIVE", "the check is incomplete")
+        }
     };
     say::out(&if args.json {
         let mut object = json!(report);

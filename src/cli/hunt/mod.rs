@@ -122,11 +122,7 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     }
     let mut rows = Vec::new();
     for (one, loaded) in targets.iter().zip(&loaded) {
-        let mut row = one.hunt(loaded, catalog, &config)?;
-        // A violation cannot be caused by a bug whose code never ran.
-        if row.evaluations == 0 {
-            row.outcome = Outcome::NeverReached;
-        }
+        let row = one.hunt(loaded, catalog, &config)?;
         lock(&done).push(row.bug);
         rows.push(row);
     }
@@ -186,9 +182,18 @@ fn verdict(table: &Table) -> Exit {
             "never reached with the seeds {from}..{to}, so the result is inconclusive: {unreached}\n"
         ));
     }
-    match (missed.is_empty(), unreached.is_empty()) {
-        (true, true) => Exit::Held,
-        (false, _) => Exit::Violated,
-        (true, false) => Exit::Inconclusive,
+    for row in table.rows.iter().filter(|row| row.unrelated_failures > 0) {
+        say::warn(&format!(
+            "{}: {} of {} seeds also fail without the bug and do not count; sweep the scenario \
+             without it",
+            row.bug, row.unrelated_failures, row.seeds
+        ));
+    }
+    if !missed.is_empty() {
+        Exit::Violated
+    } else if table.rows.iter().all(|row| row.outcome == Outcome::Found) {
+        Exit::Held
+    } else {
+        Exit::Inconclusive
     }
 }

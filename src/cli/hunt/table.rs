@@ -35,6 +35,7 @@ fn caught(row: &Row, quote: &str) -> String {
         Outcome::Found => {}
         Outcome::NotFound => return "not found".to_owned(),
         Outcome::NeverReached => return "never reached".to_owned(),
+        Outcome::FailsWithoutBug => return "fails without the bug".to_owned(),
     }
     let is_first = |name: &str| row.property.as_deref() == Some(name);
     let mut all: Vec<&(String, u64)> = row.caught_by.iter().collect();

@@ -25,7 +25,7 @@ use crate::error::Failure;
 use crate::evidence::{Total, Totals};
 use crate::progress::Task;
 use crate::runner::{Event, Options, Runner};
-use crate::{exec, violations};
+use crate::{exec, planted, violations};
 
 /// Schedules per generation. All are chosen before any runs, so threads cannot affect the search.
 const GENERATION: u64 = 64;
@@ -33,6 +33,8 @@ const GENERATION: u64 = 64;
 const FULL_LENGTH_EVERY: u64 = 8;
 /// Bounds the memory that a long run needs for coverage.
 const MAX_STEPS: usize = 200_000;
+/// The search gives up after this many runs that also fail without the planted bug.
+const MAX_UNRELATED: u64 = 64;
 
 struct Outcome {
     head: Head,
@@ -55,7 +57,10 @@ pub(super) fn search(
         Exploration { skipped_expectations: space.skipped.clone(), ..Exploration::default() };
     let (mut corpus, mut rng) = (Corpus::default(), Rng::new(seed));
     let mut indicator = (options.progress)(Task::Runs(runs));
-    while result.runs < runs && result.counterexample.is_none() {
+    while result.runs < runs
+        && result.counterexample.is_none()
+        && result.unrelated_runs < MAX_UNRELATED
+    {
         let count = GENERATION.min(runs - result.runs);
         let schedules: Vec<_> =
             (0..count).map(|_| mutate::next(&space, &mut corpus, &mut rng)).collect();
@@ -100,8 +105,9 @@ fn run(
             ));
         }
         head = record.head.clone();
-        counterexample =
-            (head.verdict == Judgement::Fail).then_some(Counterexample { scenario, record });
+        let is_found = head.verdict == Judgement::Fail
+            && !planted::is_unrelated(space.entry(), &plan, &head, &options.watch())?;
+        counterexample = is_found.then_some(Counterexample { scenario, record });
     }
     let visits = coverage::visits(&plan, &steps);
     Ok(Outcome { evidence: decided_evidence(&head), head, visits, counterexample })
@@ -126,6 +132,10 @@ impl Exploration {
         self.called_operations += head.operations.called;
         self.successful_operations += head.operations.ok;
         self.passed_runs += u64::from(head.verdict == Judgement::Pass);
+        if head.verdict == Judgement::Fail && self.counterexample.is_none() {
+            self.unrelated_runs += 1;
+            self.unrelated = self.unrelated.take().or_else(|| violations::reasons(&head).next());
+        }
         if head.verdict == Judgement::Inconclusive {
             let is_undecided = |check: &Check| {
                 check.status != CheckStatus::Holds

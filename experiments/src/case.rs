@@ -1,0 +1,130 @@
+//! Classifies the runs of a property test, and decides a test that found no counterexample.
+
+use rehearsal_scenarios::control::Control;
+use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::plan::{Plan, Watch};
+use rehearsal_sim::record::{Head, Judgement, Violation};
+
+use crate::evidence::is_unexercised;
+use crate::planted::{self, UNRELATED};
+use crate::violations::reasons;
+
+/// What one run of a property test shows.
+pub(crate) enum Case {
+    Passed,
+    /// A counterexample. It has a control run if the test searches for a planted bug.
+    Violated(Violation, Option<Control>),
+    /// Nothing failed, and the code of the planted bug never ran.
+    Unreached,
+    /// It fails, but not because of the planted bug.
+    Unrelated,
+    Undecided,
+}
+
+impl Case {
+    /// Generated faults can leave an expectation with nothing to examine, which counts as a pass.
+    pub(crate) fn of(entry: &Entry, plan: &Plan, head: &Head, is_generated: bool) -> Case {
+        let is_search = planted::is_bug_search(plan);
+        match head.violations.first() {
+            Some(violation) if is_search => {
+                let control = planted::control((entry, plan), head, violation, &Watch::QUIET)
+                    .expect("the engine catches panics of the protocol");
+                match control.is_detection() {
+                    true => Case::Violated(violation.clone(), Some(control)),
+                    false => Case::Unrelated,
+                }
+            }
+            Some(violation) => Case::Violated(violation.clone(), None),
+            None if is_search && planted::evaluations(head) == Some(0) => Case::Unreached,
+            None if head.verdict == Judgement::Pass => Case::Passed,
+            None if is_generated && is_unexercised(head) => Case::Passed,
+            None => Case::Undecided,
+        }
+    }
+}
+
+/// The runs of a test that has no counterexample so far.
+#[derive(Default)]
+pub(crate) struct Misses {
+    has_reached_bug: bool,
+    /// The description of the first such run.
+    unrelated: Option<String>,
+    undecided: Option<String>,
+}
+
+impl Misses {
+    /// Adds a run. `name` identifies it, and `reproduce` returns the instructions to repeat it.
+    pub(crate) fn add(
+        &mut self,
+        case: &Case,
+        head: &Head,
+        name: &str,
+        reproduce: impl FnOnce() -> String,
+    ) {
+        self.has_reached_bug |= planted::evaluations(head).is_some_and(|count| count > 0);
+        match case {
+            Case::Unrelated if self.unrelated.is_none() => {
+                let reasons: String = reasons(head).map(|line| format!("  {line}\n")).collect();
+                self.unrelated = Some(format!(
+                    "inconclusive: {name} {UNRELATED}, so it is no detection. Run the test without \
+                     the bug first.\n{reasons}{}",
+                    reproduce()
+                ));
+            }
+            Case::Undecided if self.undecided.is_none() => {
+                let undecided = head.expectations.iter().filter(|one| one.holds.is_none());
+                let undecided: String = undecided
+                    .map(|one| {
+                        format!("\nundecided: {}\n  what:     {}\n", one.expect, one.measured)
+                    })
+                    .collect();
+                self.undecided = Some(format!("inconclusive: {name}\n{undecided}{}", reproduce()));
+            }
+            _ => {}
+        }
+    }
+
+    /// Why the test does not pass, if it does not. `runs` describes all runs, such as `3 seeds`.
+    pub(crate) fn why_inconclusive(self, has_bug: bool, runs: &str) -> Option<String> {
+        let unreached = (has_bug && !self.has_reached_bug)
+            .then(|| format!("inconclusive: the planted bug was never reached in {runs}\n"));
+        match (unreached, self.unrelated) {
+            (Some(unreached), unrelated) => Some(unreached + &unrelated.unwrap_or_default()),
+            (None, unrelated) => unrelated.or(self.undecided),
+        }
+    }
+}
+
+/// The error of a test that neither passed nor found a counterexample.
+///
+/// # Panics
+/// If the test has a planted bug, because its caller takes any error for a detection.
+#[track_caller]
+pub(crate) fn no_verdict(message: String, has_bug: bool) -> String {
+    assert!(!has_bug, "{message}");
+    message
+}
+
+/// Whether scenario text, which may be invalid, sets a key named `bug`.
+pub(crate) fn names_bug(text: &str) -> bool {
+    let code = text.lines().filter(|line| !line.trim_start().starts_with('#'));
+    code.flat_map(|line| line.rsplit('=').skip(1)).any(|before| {
+        let key = before.trim_end().trim_end_matches(['"', '\'']);
+        key.rsplit([' ', '\t', '.', '{', ',', '"', '\'', '\u{feff}']).next() == Some("bug")
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::names_bug;
+
+    #[test]
+    fn a_bug_key_is_recognised_in_any_table() {
+        for text in ["bug='a'", "[matrix]\n\"bug\" = [", "node.n1.bug = 1", "n1 = {bug = 'a'}"] {
+            assert!(names_bug(text), "{text}");
+        }
+        for text in ["debug = true", "# bug = 'a'", "title = 'a bug'", "bugs_found = 1"] {
+            assert!(!names_bug(text), "{text}");
+        }
+    }
+}

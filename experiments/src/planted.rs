@@ -1,0 +1,48 @@
+//! Decides whether a run has found its planted bug.
+
+use rehearsal_scenarios::control::{Control, has_bugs, without_bugs};
+use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::plan::{Expect, Plan, Watch};
+use rehearsal_sim::record::{Head, Violation};
+
+use crate::error::Failure;
+use crate::exec;
+
+/// Describes a failure that is no detection.
+pub(crate) const UNRELATED: &str = "also fails without the bug";
+
+/// How often the code of the planted bugs ran; `None` if there are none.
+pub(crate) fn evaluations(head: &Head) -> Option<u64> {
+    head.metrics.get("bug_evaluations").and_then(|count| u64::try_from(*count).ok())
+}
+
+/// Whether a failure of the plan would be taken for a detection. With `violates`, a pass would be.
+pub(crate) fn is_bug_search(plan: &Plan) -> bool {
+    has_bugs(plan) && !plan.expectations.iter().any(|one| matches!(one.expect, Expect::Violates(_)))
+}
+
+/// Repeats a run that has `violation` without its planted bugs.
+pub(crate) fn control(
+    (entry, plan): (&Entry, &Plan),
+    head: &Head,
+    violation: &Violation,
+    watch: &Watch,
+) -> Result<Control, Failure> {
+    if evaluations(head) == Some(0) {
+        return Ok(Control::FailsAlike);
+    }
+    Ok(Control::of(&exec::run(entry, &without_bugs(plan), head.seed, watch)?.head, violation))
+}
+
+/// Whether a run has a planted bug and fails for another reason.
+pub(crate) fn is_unrelated(
+    entry: &Entry,
+    plan: &Plan,
+    head: &Head,
+    watch: &Watch,
+) -> Result<bool, Failure> {
+    match head.violations.first().filter(|_| has_bugs(plan)) {
+        Some(violation) => Ok(!control((entry, plan), head, violation, watch)?.is_detection()),
+        None => Ok(false),
+    }
+}
