@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use rayon::prelude::*;
 use rehearsal::protocols::catalog::CATALOG;
-use rehearsal::scenarios::{Request, load};
+use rehearsal::scenarios::shrink::Budget;
+use rehearsal::scenarios::{Request, load, load_text};
 use rehearsal::sim::plan::Watch;
-use rehearsal::sim::record::ViolationKind;
+use rehearsal::sim::record::{Judgement, ViolationKind};
 use serde_json::Value;
 
 use crate::support::{plan_of, root};
@@ -71,4 +73,36 @@ fn the_first_seed_of_every_planted_bug_still_finds_it() {
     assert!(replayed >= 80, "{replayed} bugs are found");
     missed.sort_unstable();
     assert_eq!(missed, NOT_FOUND);
+}
+
+/// Why the first detection of a bug, once shrunk, is no evidence of it.
+fn shrinking_defect(row: &Value, budget: Budget) -> Option<String> {
+    let (bug, seed) = ([row["bug"].as_str()?.to_owned()], row["first_seed"].as_u64()?);
+    let request = Request { bug: &bug, ..Request::of(row["scenario"].as_str()?) };
+    let loaded = load(&request, CATALOG).expect("a bundled scenario");
+    let small = rehearsal::shrink_loaded(&loaded, seed, CATALOG, budget).expect("a failure");
+    let text = small.text.as_bytes();
+    let mut plan = load_text(text, &Request::of("small.toml"), CATALOG).expect("valid").plan;
+    let has_bug = !std::mem::take(&mut plan.bugs).is_empty();
+    let control = (loaded.entry.run)(&plan, plan.seed, &Watch::QUIET).head.verdict;
+    let servers = |seed| plan_of(&loaded, seed).nodes.iter().filter(|node| node.role == 0).count();
+    let is_declared = loaded.swarm.is_none()
+        || loaded.entry.has_node_groups()
+        || (0..200).any(|seed| servers(seed) as u64 == small.after.servers);
+    (!has_bug || control != Judgement::Pass || !is_declared).then(|| {
+        format!("{}: {} servers, {control:?} without the bug", bug[0], small.after.servers)
+    })
+}
+
+/// `REHEARSAL_FULL_SHRINK=1` selects the budget of `rehearsal shrink`.
+#[test]
+#[ignore = "full tier"]
+fn every_shrunk_detection_has_a_declared_size_and_passes_without_its_bug() {
+    let budget = match std::env::var_os("REHEARSAL_FULL_SHRINK") {
+        Some(_) => Budget::default(),
+        None => Budget { runs: 150, events: 150_000 },
+    };
+    let defects: Vec<String> =
+        rows().par_iter().filter_map(|(_, row)| shrinking_defect(row, budget)).collect();
+    assert!(defects.is_empty(), "{}", defects.join("\n"));
 }
