@@ -22,7 +22,8 @@ pub(crate) enum Case {
 }
 
 impl Case {
-    /// Generated faults can leave an expectation with nothing to examine, which counts as a pass.
+    /// Generated faults can leave an expectation with nothing to examine, and any fault can miss by
+    /// chance. Both count as a pass.
     pub(crate) fn of(entry: &Entry, plan: &Plan, head: &Head, is_generated: bool) -> Case {
         let is_search = planted::is_bug_search(plan);
         match head.violations.first() {
@@ -36,7 +37,7 @@ impl Case {
             }
             Some(violation) => Case::Violated(violation.clone(), None),
             None if is_search && planted::evaluations(head) == Some(0) => Case::Unreached,
-            None if head.verdict == Judgement::Pass => Case::Passed,
+            None if head.verdict == Judgement::Pass || head.only_missed_faults() => Case::Passed,
             None if is_generated && is_unexercised(head) => Case::Passed,
             None => Case::Undecided,
         }

@@ -3,6 +3,8 @@
 use rehearsal_scenarios::shrink::{Budget, Refused, Runner, Shrunk};
 use rehearsal_scenarios::{Loaded, Request, Variants, load_all, load_all_text, load_text};
 use rehearsal_sim::catalog::Entry;
+#[cfg(feature = "prop")]
+use rehearsal_sim::plan::FaultCheck;
 use rehearsal_sim::plan::{Plan, Watch};
 use rehearsal_sim::record::{Head, Record, ViolationKind};
 
@@ -153,8 +155,9 @@ pub(crate) fn load_case(scenario: &str, catalog: &[Entry]) -> Result<(Entry, Pla
     let loaded = load_text(scenario.as_bytes(), &request, catalog)
         .map_err(|report| format!("invalid scenario:\n{report}"))?;
     let seed = loaded.plan.seed;
-    let plan = loaded.plan_for(seed).map_err(|report| report.to_string())?;
-    Ok((loaded.entry, Plan::clone(&plan), seed))
+    let mut plan = loaded.plan_for(seed).map_err(|report| report.to_string())?.into_owned();
+    plan.settings_mut().fault_check = FaultCheck::Off;
+    Ok((loaded.entry, plan, seed))
 }
 
 /// Checks every point of the scenario's matrix, or the scenario itself if it has none. A counterexample
@@ -187,6 +190,8 @@ fn check_seeds(
     search: Search<'_>,
 ) -> Result<Option<String>, String> {
     let (mut count, mut evidence, mut misses) = (0, Totals::default(), Misses::default());
+    // Text may come from the caller's own generator, whose faults can miss with every seed.
+    let mut faults_acted = matches!(source, Source::Text(_));
     for seed in seeds {
         count += 1;
         let plan = match loaded.plan_for(seed) {
@@ -204,6 +209,7 @@ fn check_seeds(
         };
         let head = &record.head;
         evidence.add(&Totals::of(head));
+        faults_acted |= !head.only_missed_faults();
         let reproduce = || source.reproduce(head, loaded.point.as_ref().map(|point| point.number));
         let case = Case::of(&loaded.entry, &plan, head, loaded.swarm.is_some());
         if let Case::Violated(..) = case {
@@ -217,6 +223,9 @@ fn check_seeds(
     }
     let runs = format!("{} of {}", counted(count, "seed"), loaded.plan.title);
     Ok(misses.why_inconclusive(is_bug_search(&loaded.plan), &runs).or_else(|| {
+        if !faults_acted {
+            return Some(format!("inconclusive: a fault had no effect in each of {runs}\n"));
+        }
         let name = evidence.unexercised()?;
         Some(format!("inconclusive: `{name}` examined nothing with any seed\n"))
     }))

@@ -63,6 +63,10 @@ impl Workload {
         self.converges() || self == Self::Kafka
     }
 
+    pub(crate) fn has_keys(self) -> bool {
+        matches!(self, Self::LinKv | Self::Kafka | Self::TxnRwRegister | Self::TxnListAppend)
+    }
+
     /// Whether every server must end with the same value.
     pub(crate) fn converges(self) -> bool {
         matches!(self, Self::Broadcast | Self::GSet | Self::GCounter | Self::PnCounter)

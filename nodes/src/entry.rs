@@ -6,7 +6,7 @@ use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::check::Explanation;
 use rehearsal_sim::divergence::Divergence;
 use rehearsal_sim::observe::{ObservedRun, Step, Window};
-use rehearsal_sim::plan::{Expect, Plan, Watch};
+use rehearsal_sim::plan::{Expect, Fault, Plan, Target, Watch};
 use rehearsal_sim::record::{Record, Violation, ViolationKind};
 use rehearsal_sim::script::Stage;
 use rehearsal_sim::time::{SimTime, Span};
@@ -32,6 +32,7 @@ fn prepare(plan: &Plan, seed: u64, is_real_time: bool) -> (Plan, Rc<Session>) {
     let workload = config.workload.filter(|_| config.nemesis);
     let nemesis = workload.and_then(|workload| Nemesis::new(&plan, workload, seed));
     nemesis.iter().for_each(|nemesis| nemesis.apply(&mut plan));
+    allow_unmet_faults(&mut plan);
     if config.workload.is_some_and(Workload::has_final_reads) {
         let end = SimTime(plan.duration.0);
         let by_end = |at: Option<SimTime>| Some(at.unwrap_or(end).min(end));
@@ -47,6 +48,17 @@ fn prepare(plan: &Plan, seed: u64, is_real_time: bool) -> (Plan, Rc<Session>) {
     }
     let session = Session::new(&plan, config, nemesis, is_real_time);
     (plan, session)
+}
+
+/// A correct program may send nothing across a partition, as when it generates IDs locally.
+fn allow_unmet_faults(plan: &mut Plan) {
+    let is_partition = |fault: &Fault| {
+        matches!(fault, Fault::Partition(_) | Fault::Bridge(_) | Fault::Ring)
+            && !fault.targets().contains(&&Target::Leader)
+    };
+    let partitions = plan.faults.iter().enumerate().filter(|(_, one)| is_partition(&one.fault));
+    let partitions: Vec<usize> = partitions.map(|(index, _)| index).collect();
+    plan.settings_mut().optional_faults.extend(partitions);
 }
 
 fn attempt(plan: &Plan, seed: u64, watch: &Watch, is_real_time: bool) -> (Record, Rc<Session>) {

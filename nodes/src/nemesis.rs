@@ -86,6 +86,11 @@ impl Nemesis {
             PlannedFault::once(*from, Some(to.since(*from)), Fault::Partition(groups))
         });
         plan.faults.splice(self.fault..=self.fault, faults);
+        let optional = &mut plan.settings_mut().optional_faults;
+        optional.retain(|fault| *fault != self.fault);
+        for later in optional.iter_mut().filter(|fault| **fault > self.fault) {
+            *later = *later + self.partitions.len() - 1;
+        }
     }
 
     /// Makes a fault occurrence refer to the scenario's faults again, as the shrinker requires.

@@ -10,6 +10,7 @@ use rehearsal_sim::invariant::{Breach, Evidence, Invariant, Monitor, Note};
 use rehearsal_sim::kinds;
 use rehearsal_sim::protocol::{self, Boot, Input, NodeId, Protocol, RoleInfo, Standing};
 use rehearsal_sim::service::Outcome;
+use rehearsal_sim::uses::{Feature, Uses};
 use serde_json::Value;
 
 use crate::client::Client;
@@ -167,6 +168,18 @@ impl Protocol for Node {
     type Timer = Timer;
     type Record = Value;
     type Event = Event;
+
+    fn uses(config: &Config) -> Option<Uses> {
+        let uses = Uses::default()
+            .on(Feature::Disk, &[Role::Server])
+            .on(Feature::WallClock, &[Role::Server])
+            .leader(&["leader"]);
+        Some(if config.workload.is_none_or(Workload::has_keys) {
+            uses.with(Feature::Keys)
+        } else {
+            uses
+        })
+    }
 
     fn boot(boot: Boot<'_, Node>, fx: &mut Fx<'_>) -> Node {
         match boot.role {

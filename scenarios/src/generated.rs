@@ -23,6 +23,12 @@ pub(crate) fn is_generated(sources: &Sources) -> bool {
     })
 }
 
+/// Whether the faults are random: those of a [generated](is_generated) scenario or a property test.
+pub(crate) fn has_random_faults(sources: &Sources) -> bool {
+    let mut lines = sources.0.iter().flat_map(|source| source.text.lines());
+    is_generated(sources) || lines.any(|line| line.starts_with(crate::sizes::DIRECTIVE))
+}
+
 /// Whether a line is the header that a swarm or a guided search writes.
 pub(crate) fn is_swarm_header(line: &str) -> bool {
     let line = line.trim_start_matches('\u{feff}');

@@ -5,7 +5,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use rehearsal_sim::catalog::Entry;
-use rehearsal_sim::plan::Plan;
+use rehearsal_sim::plan::{FaultCheck, Plan};
 use rehearsal_sim::simulation::Digest;
 use serde_json::Value;
 
@@ -387,7 +387,13 @@ impl Draft {
         );
         let mut desk = Desk::new(&tree);
         let is_generated = crate::generated::is_generated(&self.sources);
-        let resolved = resolve::plan(&mut desk, catalog, &self.scenario, is_generated);
+        let mut resolved = resolve::plan(&mut desk, catalog, &self.scenario, is_generated);
+        if let Some((plan, entry)) = &mut resolved
+            && !crate::generated::has_random_faults(&self.sources)
+        {
+            plan.settings_mut().fault_check = FaultCheck::Observed;
+            resolve::unused::warn(&mut desk, entry, plan);
+        }
         let swarm = resolved
             .as_ref()
             .and_then(|(plan, entry)| Swarm::read(&mut desk, plan, entry, catalog, &self.said));

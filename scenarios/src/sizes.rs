@@ -11,7 +11,7 @@ use serde_json::json;
 use crate::generated::is_swarm_header;
 use crate::source::Sources;
 
-const DIRECTIVE: &str = "# cluster-sizes:";
+pub(crate) const DIRECTIVE: &str = "# cluster-sizes:";
 
 /// The permitted node counts by role. `Display` writes the directive, without a line break.
 #[derive(Clone, Debug, Default)]

@@ -12,7 +12,7 @@ mod requirements;
 mod timeline;
 mod topology;
 mod totals;
-mod unused;
+pub(crate) mod unused;
 mod versions;
 mod workload;
 mod world;
@@ -21,7 +21,7 @@ use std::collections::BTreeSet;
 
 use rehearsal_sim::bug::BugInfo;
 use rehearsal_sim::catalog::Entry;
-use rehearsal_sim::plan::{ErasedConfig, FaultCheck, Plan, Settings};
+use rehearsal_sim::plan::{ErasedConfig, Plan, Settings};
 use rehearsal_sim::simulation::Laws;
 use rehearsal_sim::time::{SimTime, Span};
 
@@ -108,10 +108,6 @@ pub(crate) fn plan<'c>(
         laws: Laws::default(),
     };
     *plan.settings_mut() = settings;
-    if !is_generated {
-        plan.settings_mut().fault_check = FaultCheck::Observed;
-        unused::warn(desk, entry, &plan);
-    }
     Some((plan, entry))
 }
 

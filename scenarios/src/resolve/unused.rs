@@ -35,7 +35,7 @@ const OF_CONNECTIONS: [&str; 6] = [
     "max_retransmit_timeout",
 ];
 
-pub(super) fn warn(desk: &mut Desk<'_>, entry: &Entry, plan: &Plan) {
+pub(crate) fn warn(desk: &mut Desk<'_>, entry: &Entry, plan: &Plan) {
     if plan.settings().connections.enabled == Some(false) {
         for path in OF_CONNECTIONS.map(|key| Path::of("network").key(key)) {
             if desk.tree.at(&path).is_some() {

@@ -79,7 +79,8 @@ impl<'a> dyn Engine<'a> + '_ {
     /// The leadership metrics that the protocol's declaration rules out, and the reason.
     pub(super) fn unmeasured_leadership(&self) -> (&'static [&'static str], &'static str) {
         let world = self.world();
-        if world.leader_ranks().is_empty() {
+        let has_no_ranks = || world.standings.iter().all(|change| change.rank.is_empty());
+        if world.leader_ranks().is_empty() || (world.uses.is_some() && has_no_ranks()) {
             (&["leaderless_ns", "failover_ns", "leaders_max", "epochs_without_leader"], NO_LEADER)
         } else if world.uses.is_some() && !world.words.ranks.contains(&CANDIDATE) {
             (&["epochs_without_leader"], "the protocol reports no candidates")
