@@ -13,7 +13,7 @@ use crate::violations::reasons;
 pub(crate) enum Case {
     Passed,
     /// A counterexample. It has a control run if the test searches for a planted bug.
-    Violated(Violation, Option<Control>),
+    Violated(Box<Violation>, Option<Control>),
     /// Nothing failed, and the code of the planted bug never ran.
     Unreached,
     /// It fails, but not because of the planted bug.
@@ -31,11 +31,11 @@ impl Case {
                 let control = planted::control((entry, plan), head, violation, &Watch::QUIET)
                     .expect("the engine catches panics of the protocol");
                 match control.is_detection() {
-                    true => Case::Violated(violation.clone(), Some(control)),
+                    true => Case::Violated(violation.clone().into(), Some(control)),
                     false => Case::Unrelated,
                 }
             }
-            Some(violation) => Case::Violated(violation.clone(), None),
+            Some(violation) => Case::Violated(violation.clone().into(), None),
             None if is_search && planted::evaluations(head) == Some(0) => Case::Unreached,
             None if head.verdict == Judgement::Pass || head.only_missed_faults() => Case::Passed,
             None if is_generated && is_unexercised(head) => Case::Passed,

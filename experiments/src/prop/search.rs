@@ -138,7 +138,7 @@ impl State {
 }
 
 struct Counterexample {
-    violation: Violation,
+    violation: Box<Violation>,
     control: Option<Control>,
     text: String,
     runs_left: u32,
