@@ -5,7 +5,7 @@ use rehearsal_sim::time::Span;
 use serde_json::{Map, Value};
 
 use super::families::FAMILIES;
-use super::{day, heal_time};
+use super::{Swarm, day, heal_time};
 use crate::load::{Loaded, Request, load_text};
 use crate::report::Report;
 use crate::sizes::Sizes;
@@ -27,6 +27,14 @@ impl SearchSpace<'_> {
     pub fn generate(self, seed: u64) -> Option<Map<String, Value>> {
         let swarm = self.0.swarm.as_ref()?;
         Some(day::generate(swarm, seed, swarm.profile(seed)).0)
+    }
+
+    /// Whether the cluster as written has a size that `[swarm]` does not list.
+    pub fn has_undeclared_size(self) -> bool {
+        let servers = self.0.plan.nodes.iter().filter(|node| node.role == 0).count();
+        let plural = (self.0.entry.roles)()[0].plural;
+        let is_undeclared = |swarm: &Swarm| !swarm.declared_sizes().permits(0, plural, servers);
+        !self.0.entry.has_node_groups() && self.0.swarm.as_deref().is_some_and(is_undeclared)
     }
 
     /// The fault families that the protocol must tolerate.

@@ -67,7 +67,12 @@ impl<'a> Space<'a> {
 
     pub(super) fn setup(&self, seed: u64, generated: Generated) -> Setup {
         let plan = &self.loaded.plan;
-        let variant = SearchSpace(self.loaded).generate(seed);
+        let source = SearchSpace(self.loaded);
+        let generated = match generated {
+            Generated::Nothing if source.has_undeclared_size() => Generated::Settings,
+            other => other,
+        };
+        let variant = source.generate(seed);
         let mut document = variant
             .filter(|_| generated != Generated::Nothing)
             .unwrap_or_else(|| self.base.clone());
