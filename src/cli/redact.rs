@@ -18,7 +18,7 @@ pub(super) fn arguments(args: Vec<OsString>, catalog: &[Entry]) -> Vec<OsString>
             "--set" | "--set-a" | "--set-b" => redactor.setting(value),
             "--matrix" => redactor.axis(value),
             "--vary" => redactor.range(value),
-            _ => return arg,
+            _ => return redactor.argument(text).into(),
         };
         inline.map_or(redacted.clone(), |_| format!("{flag}={redacted}")).into()
     };

@@ -125,3 +125,35 @@ fn modelled_values_stay_visible_and_the_command_reproduces_the_run() {
     let command = "--set kafka.producer.acks=1 --set kafka.producer.client.id=hidden-1";
     assert!(files.iter().any(|(_, text)| text.contains(command)));
 }
+
+#[test]
+fn a_misplaced_secret_is_recognized_by_its_name() {
+    let place = place();
+    let header = "protocol = 'kafka'\nduration = '1s'\n";
+    place.write("joined.properties", "acks=all\\\nssl.key.password=hunter2\n");
+    for text in [
+        "[kafka.producer]\nssl.key.password = 'hunter2'\nssl.key.password = 'hunter2'",
+        "[kafka]\nssl.key.password = 'hunter2'",
+        "[workload]\nbasic.auth.user.info = 'a:hunter2'",
+        "[pipeline.flink]\nproperties.ssl.key.password = 'hunter2'",
+        "sasl.jaas.config=org.X required\n username=\"a\"\n password=\"hunter2\";",
+        "ssl.keystore.key: hunter2",
+        "kafka.producer.properties = 'joined.properties'",
+    ] {
+        place.write("wrong.toml", format!("{header}{text}"));
+        let said = place.run(&["run", "wrong.toml"]).exits(2);
+        assert!(!said.err.contains(SECRET), "{}", said.err);
+    }
+    for arguments in [
+        "--set ssl.key.password=hunter2",
+        "--set kafka.producer.ssl.key.password:hunter2",
+        "--matrix kafka.producer.ssl.key.password:hunter2==",
+        "kafka.producer.ssl.key.password=hunter2",
+    ] {
+        let said = place.run_line(&format!("run in/a.toml {arguments}")).exits(2);
+        assert!(!said.err.contains(SECRET), "{}", said.err);
+    }
+    place.write("in/client.properties", "ssl.key.password=\nhunter2.abc=def\n");
+    let said = place.run_line("run in/a.toml");
+    assert!(said.err.contains("client.properties:2") && !said.err.contains(SECRET), "{said:?}");
+}

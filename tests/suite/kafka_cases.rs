@@ -294,3 +294,70 @@ fn a_setting_that_matters_somewhere_causes_no_warning() {
         }
     }
 }
+
+/// The status of one expectation, which replaces those of the scenario.
+fn status(name: &str, settings: &[&str], expectation: &str) -> CheckStatus {
+    let expect = format!("expect=[{{ {expectation} }}]");
+    head(name, &[settings, &[&expect]].concat()).expectation_checks()[0].status
+}
+
+#[test]
+fn loss_is_unknown_while_a_wiped_log_has_no_leader() {
+    for (name, reader, expectations) in [
+        (
+            "unread-records",
+            "consumers",
+            ["metric.records_lost.max=0", "metric.records_missing_from_log.max=0"],
+        ),
+        ("unread-input", "workers", ["metric.lost.max=0", "no_loss=true"]),
+    ] {
+        for (action, is_unknown) in [("wipe", true), ("crash", false)] {
+            let fault =
+                format!("fault=[{{at='7s',crash='{reader}'}},{{at='12s',{action}='leader'}}]");
+            for expectation in expectations {
+                let status = status(name, &[&fault], expectation);
+                assert_eq!(
+                    status == CheckStatus::Inconclusive,
+                    is_unknown,
+                    "{action} {expectation}"
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn records_in_a_window_that_never_closes_stall() {
+    let idle =
+        ["pipeline.job.window=1s", "pipeline.broker.num.partitions=4", "pipeline.input.keys=1"];
+    let head = head("unread-input", &idle);
+    assert_eq!(head.metrics["delivered"], 0);
+    assert!(head.metrics["output_stall_ns"] > 14 * SECOND);
+}
+
+#[test]
+fn records_that_wait_beyond_the_deadline_are_late() {
+    let (name, crash) = ("unread-records", "fault=[{ at = '6s', crash = 'consumers' }]");
+    assert_eq!(status(name, &[], "metric.records_late.max=0"), CheckStatus::Inconclusive);
+    assert_eq!(head(name, &["kafka.sink.deadline=5s"]).metrics["records_late"], 0);
+    let late = head(name, &["kafka.sink.deadline=5s", crash]).metrics["records_late"];
+    assert!((445..=455).contains(&late), "9 s of records at 50/s: {late}");
+}
+
+#[test]
+fn failed_sends_do_not_improve_the_latency() {
+    let cut = "fault=[{ at = '8s', partition = [['producers'], ['brokers']] }]";
+    for (name, context) in [
+        (
+            "unread-records",
+            &["kafka.producer={delivery.timeout.ms=1000,request.timeout.ms=900}"][..],
+        ),
+        ("unread-input", &["pipeline.producer={delivery.timeout.ms=1000,request.timeout.ms=900}"]),
+        ("unprocessed-messages", &[]),
+    ] {
+        let bound = "metric.latency_p99_ns.max=100_000_000_000";
+        assert_ne!(status(name, context, bound), CheckStatus::Inconclusive, "{name}");
+        let settings = [context, &[cut]].concat();
+        assert_eq!(status(name, &settings, bound), CheckStatus::Inconclusive, "{name}");
+    }
+}

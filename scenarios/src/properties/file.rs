@@ -19,7 +19,11 @@ struct Reader<'a> {
 
 impl PropertyHandler for Reader<'_> {
     fn handle(&mut self, end: &ParserPosition, element: Element) -> bool {
-        if let Element::Value(name, value) = element {
+        if let Element::Value(name, mut value) = element {
+            // A stray backslash joins the next line, and its secret, to this value.
+            if let Some(start) = super::secret::value_start(&value) {
+                value.replace_range(start.., "...");
+            }
             // Kafka trims values, although Java keeps trailing spaces.
             self.properties.push(Property {
                 line: self.line,

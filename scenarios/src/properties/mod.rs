@@ -5,6 +5,7 @@
 
 mod file;
 mod redact;
+mod secret;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -164,8 +165,13 @@ impl Expander<'_> {
             .position(|source| source.name == found.shown && source.text == text);
         let source = known.unwrap_or_else(|| self.sources.add(found.shown, text));
         let mut loaded = Table::new();
+        let mut follows_secret = false;
         for (property, start) in properties.into_iter().zip(starts) {
-            let label = label(&property, name, schema);
+            let is_wrapped = follows_secret
+                && field(&property.name, schema).is_none()
+                && !is_unmodelled(&property.name, schema);
+            follows_secret = is_wrapped || secret::is_name(&property.name);
+            let label = label(&property, is_wrapped, name, schema);
             let Property { name, value, .. } = property;
             let key = Site::new(source, start..start + name.len());
             if let Some(field) = field(&name, schema) {
@@ -201,8 +207,14 @@ fn redacted(properties: &[Property], schema: &Value) -> (String, Vec<usize>) {
 }
 
 /// How a warning refers to a property. A wrapped password or key parses as a name, so only its line is given.
-fn label(Property { line, name, value }: &Property, file: &str, schema: &Value) -> String {
-    let is_setting = name.contains(['.', '_']) && !value.trim_matches('=').is_empty();
+fn label(
+    Property { line, name, value }: &Property,
+    is_wrapped: bool,
+    file: &str,
+    schema: &Value,
+) -> String {
+    let is_setting =
+        !is_wrapped && name.contains(['.', '_']) && !value.trim_matches('=').is_empty();
     if is_setting || is_unmodelled(name, schema) {
         name.clone()
     } else {

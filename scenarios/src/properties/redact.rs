@@ -9,7 +9,7 @@ use serde_json::Value;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use super::{FILES, KEYWORD, field, is_unmodelled};
+use super::{FILES, KEYWORD, field, is_unmodelled, secret};
 use crate::matrix;
 use crate::schema::{alternatives, of_config};
 
@@ -34,14 +34,21 @@ impl<'a> Redactor<'a> {
         Redactor { catalog, values: Vec::new() }
     }
 
+    /// Redacts any other argument, in case it is a secret setting that lacks its `--set`.
+    pub fn argument(&mut self, text: &str) -> String {
+        if secret::value_start(text).is_some() { self.setting(text) } else { text.to_owned() }
+    }
+
     /// Redacts `KEY=VALUE`, the argument of `--set`.
     pub fn setting(&mut self, text: &str) -> String {
+        let text = &without_misplaced_secret(text);
         let Some((key, value)) = text.split_once('=') else { return text.to_owned() };
         format!("{key}={}", self.value(&path_of(key), value))
     }
 
     /// Redacts `KEY=A,B`, the argument of `--matrix`.
     pub fn axis(&mut self, text: &str) -> String {
+        let text = &without_misplaced_secret(text);
         let Some((key, list)) = text.split_once('=') else { return text.to_owned() };
         let (path, mut values) = (path_of(key), Vec::new());
         for (from, to) in matrix::pieces(list) {
@@ -71,7 +78,30 @@ impl<'a> Redactor<'a> {
         let (table, errors) = DeTable::parse_recoverable(text);
         let mut spans = Vec::new();
         self.visit_table(table.get_ref(), &mut Vec::new(), &mut spans);
-        self.replace(text, spans, &errors)
+        let redacted = self.replace(text, spans, &errors);
+        if errors.is_empty() { redacted } else { self.lines_with_errors(&redacted) }
+    }
+
+    /// Redacts the lines that syntax errors quote, whose values the parser may have dropped.
+    fn lines_with_errors(&mut self, text: &str) -> String {
+        let (_, errors) = DeTable::parse_recoverable(text);
+        let (mut redacted, mut start) = (String::new(), 0);
+        for line in text.split_inclusive('\n') {
+            let (content, range) = (line.trim_end(), start..=start + line.len());
+            start += line.len();
+            let mut spans = errors.iter().filter_map(toml::de::Error::span);
+            let has_error = |_: &usize| spans.any(|span| range.contains(&span.start));
+            let Some(at) = secret::value_start(content).filter(has_error) else {
+                redacted += line;
+                continue;
+            };
+            // An invalid value stays invalid.
+            let value = content[at..].trim();
+            let quote = if DeValue::parse(value).is_ok() { "\"" } else { "" };
+            let (name, end) = (self.placeholder(value), &line[content.len()..]);
+            redacted += &format!("{} {quote}{name}{quote}{end}", &content[..at]);
+        }
+        redacted
     }
 
     fn value(&mut self, path: &[String], text: &str) -> String {
@@ -101,9 +131,7 @@ impl<'a> Redactor<'a> {
         let depth = path.len();
         for (key, value) in table {
             path.extend(path_of(key.get_ref()));
-            if depth > 0 || self.may_hold_settings(&path[0]) {
-                self.visit(value, path, spans);
-            }
+            self.visit(value, path, spans);
             path.truncate(depth);
         }
     }
@@ -162,23 +190,54 @@ impl<'a> Redactor<'a> {
         format!("{PLACEHOLDER}{}", index + 1)
     }
 
-    fn may_hold_settings(&self, top_level_key: &str) -> bool {
-        ["matrix", "node", "expect"].contains(&top_level_key)
-            || Entry::find(self.catalog, top_level_key).is_some()
-    }
-
     fn is_hidden(&self, path: &[String]) -> bool {
         match path {
             [first, rest @ ..] if first == "matrix" => self.is_hidden(rest),
-            [first, _, rest @ ..] if first == "node" => self.is_hidden(rest),
-            [first, key, rest @ ..] if first == "expect" => key == "where" && self.is_hidden(rest),
-            [protocol, rest @ ..] => Entry::find(self.catalog, protocol).is_some_and(|entry| {
+            [first, _, rest @ ..] if first == "node" && !rest.is_empty() => self.is_hidden(rest),
+            [first, key, rest @ ..] if first == "expect" && key == "where" => self.is_hidden(rest),
+            [protocol, rest @ ..] => {
+                let is_secret = secret::is_name(&path.join("."));
+                let Some(entry) = Entry::find(self.catalog, protocol) else {
+                    // Users name roles, regions, invariants and metrics, as in `keeps_secret`.
+                    let last = &path[path.len() - 1];
+                    let is_own_name = last != "password" && secret::is_name(last);
+                    let is_client_secret = path.ends_with(&["client".into(), "secret".into()]);
+                    return is_secret && (!is_own_name || is_client_secret || rest.is_empty());
+                };
                 let root = of_config(entry);
-                is_hidden_in(&root, &root, rest)
-            }),
+                is_hidden_in(&root, &root, rest) || is_secret && !is_declared(&root, &root, rest)
+            }
             [] => false,
         }
     }
+}
+
+/// Cuts off a secret that follows its name after a colon or a space instead of `=`.
+fn without_misplaced_secret(text: &str) -> String {
+    let key = text.split('=').next().unwrap_or_default().trim_end();
+    let mut separators = key.match_indices([':', ' ']).map(|(at, _)| at);
+    match separators.find(|at| secret::is_name(&key[..*at])) {
+        Some(at) => format!("{}...", &key[..=at]),
+        None => text.to_owned(),
+    }
+}
+
+/// Whether a protocol reads the value at this path.
+fn is_declared(root: &Value, schema: &Value, path: &[String]) -> bool {
+    let Some((key, rest)) = path.split_first() else { return *schema != false };
+    let constraints = ["properties", "$ref", "oneOf", "anyOf"];
+    let is_free_form = *schema != false
+        && schema.get("type").is_none_or(|kind| kind == "object")
+        && constraints.iter().all(|name| schema.get(name).is_none());
+    is_free_form
+        || alternatives(root, schema).into_iter().any(|schema| {
+            if schema[KEYWORD].is_string() {
+                return field(&path.join("."), schema).is_some();
+            }
+            let inner = schema["properties"].get(key).or(schema.get("additionalProperties"));
+            inner.is_some_and(|inner| is_declared(root, inner, rest))
+                || schema.get("items").is_some_and(|items| is_declared(root, items, path))
+        })
 }
 
 /// The parts of a dotted key, without list indexes and quotes.

@@ -98,7 +98,8 @@ pub(super) fn assess(config: &Config, run: &mut Assessment) {
     }
     warn_of_limits(run);
     if run.metric("records_sent") == 0 {
-        let names = ["records_lost", "records_duplicated", "stall_ns", "consumer_lag_max"];
+        let names =
+            ["records_lost", "records_duplicated", "records_late", "stall_ns", "consumer_lag_max"];
         run.unchecked(&names, "no record was sent");
     } else if config.has_oversized_records() {
         run.unchecked(&["records_failed"], "the model does not limit the size of a record");

@@ -116,6 +116,7 @@ impl Protocol for MessageQueue {
     );
     const CHECKS: Option<fn(&mut Checks<Self>)> = Some(checks::register);
     const METRICS: &'static [&'static str] = &[
+        "sent",
         "accepted",
         "processed",
         "processed_again",
@@ -163,6 +164,7 @@ impl Protocol for MessageQueue {
                     let broker = fx.pick(fx.all(Role::Broker).count() as u64);
                     let broker = fx.all(Role::Broker).find(|node| u64::from(node.0) == broker);
                     let item = Item { id, key, created: fx.wall(), is_poison };
+                    fx.count("sent", 1);
                     requests.send(broker, 1, Message::Send(item), (call, id), fx);
                 }
                 Received::Quorum((call, id), brokers) => {
@@ -191,6 +193,10 @@ impl Protocol for MessageQueue {
         run.accepts_any_reply();
         run.warn_of("dead_letters", "messages in the dead-letter queue");
         run.warn_of("processed_again", "duplicates processed");
+        let sent = run.metric("sent").unsigned_abs();
+        let processed = (run.metric("processed") - run.metric("processed_again")).unsigned_abs();
+        let reason = "too many messages were never processed to measure this percentile";
+        crate::kafka::checks::exclude_missing(run, sent.saturating_sub(processed), sent, reason);
         if run.metric("processed") == 0 {
             run.warn("no message was processed");
         }

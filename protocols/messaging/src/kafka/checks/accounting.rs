@@ -7,7 +7,7 @@ use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{SimTime, Span};
 
 use super::ledger::{self, Entry, Ledger, Status, index};
-use super::logs::Place;
+use super::logs::{LOSS_UNKNOWN, Place};
 use super::waits::{Crashes, Waits, bound_latency};
 use crate::kafka::{Event, TopicPartition};
 
@@ -107,7 +107,7 @@ fn end_of_wait(entry: &Entry, location: &Location, crashes: &Crashes) -> Option<
     }
 }
 
-/// Reports the lag, the longest stall and the latency of the records that still wait.
+/// Reports the lag, the longest stall and the latency and lateness of undelivered records.
 fn report_delays(ledger: &Ledger, locations: &[Location], crashes: &Crashes, run: &mut Assessment) {
     let end = SimTime::ZERO + run.elapsed();
     let (mut partitions, mut ages) = (SortedMap::<_, Waits>::new(), Vec::new());
@@ -120,7 +120,8 @@ fn report_delays(ledger: &Ledger, locations: &[Location], crashes: &Crashes, run
             route.partition(id - first)
         });
         let until = end_of_wait(entry, location, crashes);
-        ages.extend(until.is_none().then(|| end.since(entry.created)));
+        let is_owed = !entry.is_processed && !entry.is_compacted && entry.status != Status::Aborted;
+        ages.extend(is_owed.then(|| until.unwrap_or(end).since(entry.created)));
         let waits = partitions.entry(partition).or_default();
         waits.add(entry.created, until.unwrap_or(end), entry.is_processed);
     }
@@ -132,7 +133,13 @@ fn report_delays(ledger: &Ledger, locations: &[Location], crashes: &Crashes, run
     let lags = ledger.logs.iter().map(|(_, log)| log.max_lag);
     run.set_metric("consumer_lag_max", lags.max().unwrap_or(0));
     let delivered = run.metric("records_delivered").unsigned_abs();
-    bound_latency(run, delivered, ages);
+    if let Some(deadline) = ledger.deadline {
+        let overdue = ages.iter().filter(|age| **age > deadline).count() as u64;
+        run.set_metric("records_late", ledger.late + overdue);
+    } else {
+        run.unchecked(&["records_late"], "no consumer ran with a `sink.deadline`");
+    }
+    bound_latency(run, delivered, run.metric("records_failed").unsigned_abs(), ages);
     if run.metric("records_sent") > 0 && delivered == 0 {
         run.warn("no record was delivered");
     } else if open >= LONG_STALL {
@@ -201,6 +208,13 @@ impl Monitor<Event> for Accounting {
         ];
         totals.into_iter().chain(undelivered).for_each(|(name, value)| run.set_metric(name, value));
         report_delays(&ledger, &locations, &self.crashes, run);
+        if ledger.logs.may_be_destroyed(&self.crashes, run) {
+            run.warn(LOSS_UNKNOWN);
+            run.unchecked(&["records_missing_from_log", ACKNOWLEDGED_SURVIVES.name], LOSS_UNKNOWN);
+            if run.metric("records_in_broker") + run.metric("records_blocked") > 0 {
+                run.unchecked(&["records_lost", "records_lost_by_broker"], LOSS_UNKNOWN);
+            }
+        }
         if ledger.waived.durability || ledger.waived.all {
             run.unchecked(
                 &[ACKNOWLEDGED_SURVIVES.name],

@@ -92,7 +92,7 @@ pub(super) struct Ledger {
     pub(super) keys_split: u64,
     /// By topic.
     keys: SortedMap<u16, Keys>,
-    deadline: Option<Span>,
+    pub(super) deadline: Option<Span>,
 }
 
 #[derive(Default)]
@@ -182,7 +182,7 @@ impl Entry {
 
 impl Ledger {
     fn read_broker_event(&mut self, note: &Note<'_, Event>) {
-        self.logs.read(note.event, note.at, |record| record.id);
+        self.logs.read(note.event, note.node, note.at, |record| record.id);
         match &note.event.0 {
             Observed::Elected(replica, _) => {
                 // Losing committed offsets only repeats records, which is always permitted.

@@ -4,14 +4,21 @@
 
 use std::ops::Range;
 
+use rehearsal_sim::assessment::Assessment;
+use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sort::CompactSort;
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::SimTime;
 
+use super::waits::Crashes;
 use crate::kafka::broker::Log;
 use crate::kafka::event::{Observed, ReplicaInfo};
 use crate::kafka::record::{Batch, Body, Extent};
 use crate::kafka::{Event, Offsets, Record, TopicPartition};
+
+/// Why loss is unknown if [`Logs::may_be_destroyed`].
+pub const LOSS_UNKNOWN: &str =
+    "loss is unknown, because a disk was wiped or damaged and a partition has no leader";
 
 /// Where a stored copy of a record is, from the worst place to the best.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -64,6 +71,8 @@ pub struct PartitionLog<T> {
     /// The index of the first batch of each producer's open transaction.
     open: SortedMap<u64, usize>,
     leader_epoch: u64,
+    /// The latest leader, and when it was last seen to have the log.
+    leader: Option<(NodeId, SimTime)>,
     start: u64,
     high_watermark: u64,
     hides_aborted: bool,
@@ -84,6 +93,7 @@ impl<T> PartitionLog<T> {
             missing: Vec::new(),
             open: SortedMap::new(),
             leader_epoch: 0,
+            leader: None,
             start: 0,
             high_watermark: 0,
             hides_aborted,
@@ -243,8 +253,16 @@ impl<T> Logs<T> {
         self.partitions.entry(id).or_insert_with(|| PartitionLog::new(!self.shows_aborted))
     }
 
+    /// Whether a wiped or damaged disk may have held the only copy of a log. Only the next leader
+    /// would show what is left of it.
+    pub fn may_be_destroyed(&self, crashes: &Crashes, run: &Assessment) -> bool {
+        let mut leaders = self.iter().filter_map(|(_, log)| log.leader);
+        run.metric("disks_wiped") + run.metric("records_damaged") > 0
+            && leaders.any(|(node, at)| !crashes.since(node, at).is_empty())
+    }
+
     /// Applies a broker's event.
-    pub fn read(&mut self, event: &Event, now: SimTime, keep: impl Fn(&Record) -> T) {
+    pub fn read(&mut self, event: &Event, node: NodeId, now: SimTime, keep: impl Fn(&Record) -> T) {
         match &event.0 {
             Observed::Appended(id, batch) if id.is_internal() => self.read_offsets(*id, batch),
             Observed::Appended(id, batch) => {
@@ -260,13 +278,17 @@ impl<T> Logs<T> {
                     dropped: None,
                 };
                 match self.partition(*id) {
-                    log if batch.extent.epoch >= log.leader_epoch => log.push(stored, now),
+                    log if batch.extent.epoch >= log.leader_epoch => {
+                        log.leader = Some((node, now));
+                        log.push(stored, now);
+                    }
                     log => log.discard(stored, now),
                 }
             }
             Observed::Elected(replica, elected) => {
                 let log = self.partition(replica.partition);
                 if replica.epoch > log.leader_epoch {
+                    log.leader = log.leader.map(|_| (node, now));
                     log.elect(replica, elected, now);
                 }
             }

@@ -14,12 +14,13 @@ use rehearsal_sim::invariant::Invariant;
 
 pub(super) use replication::register;
 pub use replication::{COMMITTED_SURVIVES, REPLICAS_AGREE};
+pub(crate) use waits::exclude_missing;
 
 /// The parts of the accounting that the `pipeline` protocol shares. Not a stable API.
 #[doc(hidden)]
 pub mod shared {
     pub use super::accounting::TRANSIT;
-    pub use super::logs::{Logs, PartitionLog, Place, StoredCopy};
+    pub use super::logs::{LOSS_UNKNOWN, Logs, PartitionLog, Place, StoredCopy};
     pub use super::waits::{Crashes, Waits, bound_latency};
     pub use crate::kafka::limits::warn_of_limits;
 }

@@ -63,17 +63,35 @@ impl Crashes {
     }
 }
 
-/// Raises the latency percentiles to the lower bounds that the `ages` of waiting records imply.
-/// Without this, a consumer that stops would improve them.
-pub fn bound_latency(run: &mut Assessment, delivered: u64, mut ages: Vec<Span>) {
-    const PERCENTILES: [(&str, u64); 2] = [("latency_p50_ns", 2), ("latency_p99_ns", 100)];
+/// Each latency percentile, and the `n` for which one record in `n` is slower.
+const PERCENTILES: [(&str, u64); 2] = [("latency_p50_ns", 2), ("latency_p99_ns", 100)];
+
+/// Marks the latency percentiles as unknown that fall among the `missing` of `total` records.
+pub(crate) fn exclude_missing(
+    run: &mut Assessment,
+    missing: u64,
+    total: u64,
+    reason: &'static str,
+) {
+    for (name, one_in) in PERCENTILES {
+        if missing > total / one_in {
+            run.unchecked(&[name], reason);
+        }
+    }
+}
+
+/// Raises the latency percentiles to the lower bounds that `ages` imply: how long each undelivered
+/// record waited. Of those, `failed` could not be sent. Without this, a consumer that stops or a
+/// producer that gives up would improve the percentiles.
+pub fn bound_latency(run: &mut Assessment, delivered: u64, failed: u64, mut ages: Vec<Span>) {
     if delivered == 0 {
         return run.unchecked(&PERCENTILES.map(|(name, _)| name), "no latency was measured");
     }
+    let total = delivered + ages.len() as u64;
+    exclude_missing(run, failed, total, "too many sends failed to measure this percentile");
     ages.compact_sort_by_key(|age| *age);
     for (name, one_in) in PERCENTILES {
-        let slower =
-            usize::try_from((delivered + ages.len() as u64) / one_in).unwrap_or(usize::MAX);
+        let slower = usize::try_from(total / one_in).unwrap_or(usize::MAX);
         if let Some(age) = ages.iter().nth_back(slower) {
             run.set_metric(name, age.0.max(run.metric(name).unsigned_abs()));
         }

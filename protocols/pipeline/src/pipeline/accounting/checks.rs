@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use rehearsal_protocols_messaging::kafka::checks::shared::Crashes;
+use rehearsal_protocols_messaging::kafka::checks::shared::{Crashes, LOSS_UNKNOWN};
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Invariant, Monitor, Note, Shared};
 use rehearsal_sim::protocol::NodeId;
@@ -101,6 +101,16 @@ fn find(outcomes: &Outcomes<'_>, wrong: RangeInclusive<Outcome>) -> Option<Strin
 
 fn no_loss(outcomes: &Outcomes<'_>, run: &mut Assessment) -> Option<String> {
     report_outcomes(outcomes, run);
+    if run.metric("in_flight") + run.metric("in_open_windows") > 0
+        && outcomes.ledger.logs.may_be_destroyed(outcomes.crashes, run)
+    {
+        run.warn(LOSS_UNKNOWN);
+        run.unchecked(
+            &["no_loss", "lost", "lost_in_input", "lost_in_job", "lost_in_output"],
+            LOSS_UNKNOWN,
+        );
+        run.unchecked(&["exact_counts", "undercounted"], LOSS_UNKNOWN);
+    }
     if !outcomes.ledger.setup.no_loss {
         run.unchecked(
             &["no_loss"],

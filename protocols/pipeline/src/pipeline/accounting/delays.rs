@@ -37,13 +37,15 @@ pub(super) fn report(outcomes: &Outcomes<'_>, run: &mut Assessment) {
 fn report_stalls(outcomes: &Outcomes<'_>, run: &mut Assessment) {
     let (ledger, end) = (outcomes.ledger, outcomes.end);
     let (mut scopes, mut ages, mut delivered) = (SortedMap::<_, Waits>::new(), Vec::new(), 0);
+    let mut failed = 0;
     for (id, record, item) in ledger.items() {
         let (outcome, until) = outcomes.of_item(id, record, item);
-        if matches!(outcome, Outcome::Late | Outcome::InOpenWindow) {
+        if outcome == Outcome::Late {
             continue;
         }
         delivered += u64::from(item.consumed.is_some());
-        ages.extend((until == end && item.consumed.is_none()).then(|| end.since(record.sent)));
+        ages.extend(item.consumed.is_none().then(|| until.since(record.sent)));
+        failed += u64::from(outcome == Outcome::Unacknowledged);
         let output = Partitioner::Murmur2Random.partition(item.row.0, ledger.setup.partitions);
         let scopes_of_item =
             [Some(Scope::All), record.partition.map(Scope::Input), Some(Scope::Output(output))];
@@ -53,7 +55,7 @@ fn report_stalls(outcomes: &Outcomes<'_>, run: &mut Assessment) {
     }
     let longest = scopes.into_values().map(|waits| waits.stalls(end).0).max();
     run.set_metric("output_stall_ns", longest.unwrap_or(Span::ZERO).0);
-    bound_latency(run, delivered, ages);
+    bound_latency(run, delivered, failed, ages);
 }
 
 /// The most crashes of one of the job's processes between two commits, once the input has begun. A

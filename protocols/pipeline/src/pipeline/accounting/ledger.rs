@@ -148,7 +148,7 @@ impl Ledger {
 impl Ghost<Event> for Ledger {
     fn read(&mut self, note: &Note<'_, Event>) {
         match note.event {
-            Event::Kafka(event) => self.logs.read(event, note.at, Clone::clone),
+            Event::Kafka(event) => self.logs.read(event, note.node, note.at, Clone::clone),
             Event::ProducerStarted(setup) => {
                 self.setup = setup.clone();
                 if !setup.is_read_committed {
