@@ -118,3 +118,103 @@ fn moved_and_renamed_programs_are_found() {
     assert_eq!(statuses, ["found", "found", "found", "ambiguous", "found", "ambiguous", "missing"]);
     assert_eq!(report["skipped"], json!(["roster.csv"]));
 }
+
+#[test]
+fn a_file_that_is_not_a_program_is_flagged() {
+    let place = Place::new();
+    let utf16 = "\u{feff}print(1)".encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>();
+    let contents: [&[u8]; 6] =
+        [b"PK\x03\x04\0", b"\n<!DOCTYPE html>", &utf16, b"", b"%PDF-1.7", b"print('\xe9')\n"];
+    for (student, content) in ('a'..).zip(contents) {
+        place.write(&format!("class/{student}/node.py"), content);
+    }
+    for (student, file) in ('g'..).zip(["final.zip", "lab.docx", "main.go", "lab.py.txt"]) {
+        place.run_line(&format!("exercise broadcast-lab --out class/{student}")).exits(0);
+        place.write(&format!("class/{student}/{file}"), "work");
+    }
+    let report = place.run_line("grade broadcast-lab class --json").exits(3).json();
+    let expected = ('a'..='j').map(|student| json!([student, "unreadable", 0]));
+    assert_eq!(summary(&report), expected.collect::<Value>());
+    assert!(place.run_line("grade broadcast-lab class/c/node.py").exits(3).out.contains("UTF-16"));
+}
+
+#[test]
+#[ignore = "full tier"]
+fn a_solution_beside_the_untouched_starter_is_graded() {
+    let place = Place::new();
+    place.run_line("exercise broadcast-lab --out s1").exits(0);
+    place.write("s1/broadcast.py", include_str!("../../examples/labs/broadcast.py"));
+    let out = place.run_line("grade broadcast-lab s1").exits(0).out;
+    assert!(out.contains("note: graded") && out.contains("broadcast.py"), "{out}");
+}
+
+#[test]
+fn a_blank_handout_is_a_zero_only_without_other_work() {
+    let place = Place::new();
+    for (student, file) in ('a'..).zip(["final.zip", "hw.pdf", "notes.txt"]) {
+        place.run_line(&format!("exercise quorums --out class/{student}")).exits(0);
+        place.write(&format!("class/{student}/{file}"), "other content");
+    }
+    let report = place.run_line("grade quorums class --json").exits(3).json();
+    let expected = json!([["a", "unreadable", 0], ["b", "unreadable", 0], ["c", "found", 0]]);
+    assert_eq!(summary(&report), expected);
+}
+
+#[test]
+fn students_in_a_section_folder_are_not_merged() {
+    let place = Place::new();
+    for file in
+        ["a/ann/answers", "a/bob/hw/answers", "b/x/cy", "b/x/di", "c/answers", "c/old/answers"]
+    {
+        place.write(&format!("class/{file}.toml"), solution("quorums"));
+    }
+    let run = place.run_line("grade quorums class --json").exits(3);
+    let expected = json!([["a", "ambiguous", 0], ["b", "ambiguous", 0], ["c", "found", 5]]);
+    assert_eq!(summary(&run.json()), expected);
+    assert!(run.out.contains("(ann, bob)") && run.out.contains("(cy.toml, di.toml)"));
+    let section = place.run_line("grade quorums class/a --json").exits(0).json();
+    assert_eq!(summary(&section), json!([["ann", "found", 5], ["bob", "found", 5]]));
+    for student in ["ann", "bob"] {
+        place.write(&format!("lab/a/{student}/node.py"), "print(1)");
+    }
+    let lab = place.run_line("grade broadcast-lab lab --json").exits(3).json();
+    assert_eq!(summary(&lab), json!([["a", "ambiguous", 0]]));
+}
+
+#[test]
+fn every_student_has_a_row_whatever_the_name() {
+    let place = Place::new();
+    let students = ["node_modules", "results", "s1", "scenarios", "target", "venv"];
+    for student in students {
+        let folder = if student == "s1" { "s1/results" } else { student };
+        place.write(&format!("class/{folder}/answers.toml"), solution("quorums"));
+    }
+    place.write("class/x.docx", "PK");
+    place.write("class/y.pdf", "%PDF");
+    let mut expected = students.map(|student| json!([student, "found", 5])).to_vec();
+    expected.extend(["x", "y"].map(|student| json!([student, "unreadable", 0])));
+    let report = place.run_line("grade quorums class --json --out class/results/out").exits(3);
+    assert_eq!(summary(&report.json()), json!(expected));
+}
+
+#[test]
+fn the_output_of_tools_is_not_a_student() {
+    let place = Place::new();
+    place.write("class/s1.toml", solution("quorums").replace("40ms", "1ms"));
+    place.write("class/venv/pyvenv.cfg", "");
+    place.write("class/venv/lib/node.py", "");
+    place.run_line("grade quorums class --out class/results/grade-quorums").exits(1);
+    let report = place.run_line("grade quorums class --json").exits(1).json();
+    assert_eq!(summary(&report), json!([["s1", "found", 4]]));
+    assert_eq!(report["skipped"], json!(["results", "venv"]));
+}
+
+#[test]
+fn an_attachment_does_not_change_the_id() {
+    let place = Place::new();
+    place.write("class/leeann_123_456_answers.toml", solution("quorums"));
+    place.write("class/leeann_123_457_notes.pdf", "%PDF");
+    place.write("class/leeann_123_458_a.txt", "other content");
+    let report = place.run_line("grade quorums class --json").exits(0).json();
+    assert_eq!(summary(&report), json!([["leeann_123_456_answers", "found", 5]]));
+}

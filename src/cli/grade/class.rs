@@ -1,13 +1,14 @@
 //! Splits a file or folder into one submission per student.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use rehearsal_scenarios::exercise::{Answers, Exercise};
 use rehearsal_sim::sort::CompactSort;
 
-use super::names::{self, Upload, is_generated, is_part, student_of};
-use super::submission::{self, Submission, entries};
+use super::files::{self, entries, is_generated};
+use super::names::{self, Upload, is_part, student_of};
+use super::submission::{self, Submission, is_named_program};
 use crate::cli::overwrite::is_same_file;
 use crate::cli::results::shown;
 use crate::cli::{Failure, say};
@@ -32,11 +33,16 @@ pub(super) fn find(
     if path.metadata().map_err(unreadable)?.is_dir() && student.is_none() {
         let mut inside = entries(path).map_err(unreadable)?;
         if !inside.iter().any(|entry| is_part(entry)) {
-            let own = || own.iter().flat_map(|file| file.ancestors());
-            inside.retain(|entry| !own().any(|file| is_same_file(entry, file)));
+            let is_own = |entry: &Path| {
+                let mut parents = own.iter().flat_map(|file| file.ancestors());
+                own.iter().any(|file| is_same_file(entry, file))
+                    || (parents.any(|parent| is_same_file(entry, parent))
+                        && !files::holds_work(entry, exercise))
+            };
+            inside.retain(|entry| !is_own(entry));
             return split(path, inside, exercise);
         }
-        inside.retain(|entry| !is_generated(entry));
+        inside.retain(|entry| !names::is_hidden(entry) && !names::is_output_folder(entry));
         check_is_one_submission(path, &inside, exercise)?;
     }
     let student = student.map_or_else(|| student_of(path), str::to_owned);
@@ -57,7 +63,8 @@ pub(super) fn find(
 
 /// Groups the entries of a class folder by student.
 fn split(folder: &Path, inside: Vec<PathBuf>, exercise: &Exercise) -> Result<Class, Failure> {
-    let (generated, inside): (Vec<_>, Vec<_>) = inside.into_iter().partition(|e| is_generated(e));
+    let (generated, inside): (Vec<_>, Vec<_>) =
+        inside.into_iter().partition(|e| is_generated(e, exercise));
     let mut skipped: Vec<String> = generated.iter().map(|entry| names::name(entry)).collect();
     let all: Vec<String> = inside.iter().map(|entry| names::name(entry)).collect();
     let mut groups: BTreeMap<String, Vec<PathBuf>> = BTreeMap::new();
@@ -86,12 +93,65 @@ fn split(folder: &Path, inside: Vec<PathBuf>, exercise: &Exercise) -> Result<Cla
         ));
     }
     let submission = |group: &Vec<PathBuf>| {
-        let shortest = group.iter().map(|entry| names::stem(entry)).min_by_key(String::len);
-        Submission::search(shortest.expect("a group has an entry"), group, exercise)
+        let student = id_of(group, exercise);
+        match group.iter().find_map(|entry| shared_folder(entry, exercise)) {
+            Some(folder) => Submission::of_several(student, &folder, exercise),
+            None => Submission::search(student, group, exercise),
+        }
     };
     let mut submissions: Vec<Submission> = groups.values().map(submission).collect();
     submissions.compact_sort_by(|a, b| a.student.cmp(&b.student));
     Ok(Class { submissions, skipped })
+}
+
+/// The shortest name among a student's entries. An attachment does not change it.
+fn id_of(group: &[PathBuf], exercise: &Exercise) -> String {
+    let rank = |entry: &&PathBuf| {
+        // Blackboard's receipt has the name of the attempt.
+        let is_upload = entry.is_file()
+            && Upload::parse(&names::name(entry)).is_some_and(|upload| upload.file != ".txt");
+        let is_main = is_named_program(entry) || files::has_answers(entry, exercise);
+        let order =
+            [!is_main, names::is_attachment(entry), !submission::may_be_work(entry, exercise)];
+        (is_upload.then_some(order), names::stem(entry).len())
+    };
+    names::stem(group.iter().min_by_key(rank).expect("a group has an entry"))
+}
+
+/// The folder at or below `root` in which several entries each hold a submission, as in a section.
+/// Their work is not compared, because students with correct answers may well agree.
+fn shared_folder(root: &Path, exercise: &Exercise) -> Option<PathBuf> {
+    let all = files::collect(root, exercise, &mut Vec::new());
+    let select = |test: &dyn Fn(&Path) -> bool| {
+        Vec::from_iter(all.iter().map(PathBuf::as_path).filter(|file| test(file)))
+    };
+    let [needs_answers, needs_program] = submission::needs(exercise);
+    let mut work = select(&|file| needs_answers && files::has_answers(file, exercise));
+    if work.is_empty() {
+        let is_own = |file: &Path| {
+            needs_program && files::is_program(file) && !files::is_starter(file, exercise)
+        };
+        work = select(&|file| is_named_program(file) && is_own(file));
+        if work.is_empty() {
+            // Deeper programs are modules of the outermost ones.
+            work = select(&is_own);
+            let depth = work.iter().map(|file| file.components().count()).min();
+            work.retain(|file| Some(file.components().count()) == depth);
+        }
+    }
+    if work.is_empty() {
+        work = select(&is_part);
+    }
+    let mut parents = work.first()?.ancestors().skip(1);
+    let folder = parents.find(|folder| work.iter().all(|file| file.starts_with(folder)))?;
+    if work.iter().any(|file| file.parent() == Some(folder) && is_part(file)) {
+        return None;
+    }
+    let holders =
+        work.iter().filter_map(|it| it.ancestors().find(|it| it.parent() == Some(folder)));
+    let holders: BTreeSet<String> =
+        holders.map(|entry| without_copy_number(&names::stem(entry)).to_owned()).collect();
+    (holders.len() > 1).then(|| folder.to_owned())
 }
 
 /// Turns a second download, `s1 (2)`, into `s1`. A longer number may be a student's id.

@@ -1,6 +1,7 @@
 //! `rehearsal grade`: grades one submission or a whole class.
 
 mod class;
+mod files;
 mod names;
 mod output;
 mod submission;

@@ -19,12 +19,30 @@ pub(super) fn is_archive(path: &Path) -> bool {
     has_extension(path, &["zip", "tar", "gz", "tgz", "bz2", "xz", "7z", "rar"])
 }
 
-/// Hidden files, backups, caches, and folders that a handout, rehearsal or a build tool creates.
-pub(super) fn is_generated(path: &Path) -> bool {
-    let name = name(path);
-    matches!(name.as_bytes(), [b'.' | b'~', ..] | [b'_', b'_', ..] | [.., b'~'])
+pub(super) fn is_document(path: &Path) -> bool {
+    has_extension(path, &["pdf", "doc", "docx", "odt", "rtf", "pages", "ipynb"])
+}
+
+/// A file that can hold a student's work in a form that cannot be graded.
+pub(super) fn is_attachment(path: &Path) -> bool {
+    is_archive(path) || is_document(path) || has_extension(path, &["jpg", "jpeg", "png", "heic"])
+}
+
+/// Source code that cannot run as it is: it needs a compiler, or has a second extension.
+pub(super) fn is_source(path: &Path) -> bool {
+    let extensions = ["c", "cc", "cpp", "cs", "go", "java", "jar", "kt", "rb", "rs", "ts", "pyc"];
+    has_extension(path, &extensions) || has_extension(&path.with_extension(""), &["py", "js"])
+}
+
+/// Hidden files, backups and caches.
+pub(super) fn is_hidden(path: &Path) -> bool {
+    matches!(name(path).as_bytes(), [b'.' | b'~', ..] | [b'_', b'_', ..] | [.., b'~'])
         || has_extension(path, &["bak"])
-        || ["scenarios", "results", "node_modules", "target", "venv"].contains(&name.as_str())
+}
+
+/// Whether the name is one that a handout, rehearsal or a build tool gives a folder.
+pub(super) fn is_output_folder(path: &Path) -> bool {
+    ["scenarios", "results", "node_modules", "target", "venv"].contains(&name(path).as_str())
 }
 
 /// Whether a file is called `stem`, apart from its case, its extensions and a suffix such as ` (1)`.

@@ -1,18 +1,16 @@
 //! Finds the answers and the program among one student's files.
 
 use std::fs;
-use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 
 use rehearsal_scenarios::exercise::{Answers, Exercise, Kind, Task};
-use rehearsal_sim::sort::CompactSort;
 
-use super::names::{self, ANSWERS, has_extension, is_archive, is_copy_of, is_generated};
+use super::files::{self, imports, is_program, is_starter};
+use super::names::{
+    self, ANSWERS, has_extension, is_archive, is_attachment, is_copy_of, is_source,
+};
 use crate::cli::results::shown;
 use crate::cli::say;
-
-/// The number of folder levels that are searched.
-const MAX_DEPTH: usize = 8;
 
 /// One student's work. A part that the exercise does not ask for is `None`.
 pub(super) struct Submission {
@@ -41,10 +39,21 @@ impl Problem {
         Problem { kind: "ambiguous", message }
     }
 
+    /// The file may hold the work, but cannot be graded.
+    fn unsupported(file: &Path) -> Problem {
+        let why = if is_archive(file) {
+            "extract this archive first"
+        } else {
+            "this type of file cannot be graded"
+        };
+        Problem::unreadable(file, why)
+    }
+
     /// None of the `files` is the `wanted` one.
-    fn missing(wanted: &str, files: &[PathBuf]) -> Problem {
-        if let Some(archive) = files.iter().find(|file| is_archive(file)) {
-            return Problem::unreadable(archive, "extract this archive first");
+    fn missing(wanted: &str, files: &[PathBuf], roots: &[PathBuf]) -> Problem {
+        let is_upload = |file| roots.contains(file) && (is_attachment(file) || is_source(file));
+        if let Some(file) = files.iter().find(|file| is_archive(file) || is_upload(*file)) {
+            return Problem::unsupported(file);
         }
         let others = if files.is_empty() { "" } else { " among " };
         let message = format!("no submission found: no {wanted}{others}{}", list(files.iter()));
@@ -63,7 +72,7 @@ fn list<'a>(paths: impl Iterator<Item = &'a PathBuf>) -> String {
 }
 
 /// Whether the exercise asks for answers, and whether it asks for a program.
-fn needs(exercise: &Exercise) -> [bool; 2] {
+pub(super) fn needs(exercise: &Exercise) -> [bool; 2] {
     let is_program = |task: &Task| matches!(task.kind, Kind::Program);
     [!exercise.tasks.iter().all(is_program), exercise.tasks.iter().any(is_program)]
 }
@@ -73,7 +82,7 @@ impl Submission {
     pub(super) fn of_file(student: String, file: &Path, exercise: &Exercise) -> Submission {
         let [needs_answers, needs_program] = needs(exercise);
         let answers = needs_answers.then(|| read_answers(file, exercise));
-        let program = needs_program.then(|| Ok(file.to_owned()));
+        let program = needs_program.then(|| read_program(file));
         Submission { student, answers, program, notes: Vec::new() }.with_ignored_lines()
     }
 
@@ -81,12 +90,34 @@ impl Submission {
     pub(super) fn search(student: String, roots: &[PathBuf], exercise: &Exercise) -> Submission {
         let (mut files, mut notes) = (Vec::new(), Vec::new());
         for root in roots {
-            collect(root, MAX_DEPTH, &mut files, &mut notes);
+            files.extend(files::collect(root, exercise, &mut notes));
         }
         let [needs_answers, needs_program] = needs(exercise);
         let answers = needs_answers.then(|| find_answers(&files, roots, exercise, &mut notes));
-        let program = needs_program.then(|| find_program(&files, &mut notes));
+        let program = needs_program.then(|| find_program(&files, roots, exercise, &mut notes));
+        let is_graded =
+            matches!(answers, None | Some(Ok(_))) && matches!(program, None | Some(Ok(_)));
+        let archives = list(files.iter().filter(|file| is_archive(file)));
+        if is_graded && !archives.is_empty() {
+            notes.push(format!("did not open {archives}"));
+        }
         Submission { student, answers, program, notes }.with_ignored_lines()
+    }
+
+    /// Flags every part, because `folder` may hold the work of several students.
+    pub(super) fn of_several(student: String, folder: &Path, exercise: &Exercise) -> Submission {
+        let inside = files::entries(folder).unwrap_or_default();
+        let inside = inside.iter().filter(|entry| !files::is_generated(entry, exercise));
+        let message = format!(
+            "ambiguous submission: {} holds several submissions ({}); grade it as a class, or keep one",
+            shown(folder),
+            Vec::from_iter(inside.map(|entry| names::name(entry))).join(", ")
+        );
+        let problem = || Problem { kind: "ambiguous", message: message.clone() };
+        let [needs_answers, needs_program] = needs(exercise);
+        let answers = needs_answers.then(|| Err(problem()));
+        let program = needs_program.then(|| Err(problem()));
+        Submission { student, answers, program, notes: Vec::new() }
     }
 
     fn with_ignored_lines(mut self) -> Submission {
@@ -110,30 +141,6 @@ impl Submission {
     }
 }
 
-/// The sorted entries of a folder.
-pub(super) fn entries(folder: &Path) -> io::Result<Vec<PathBuf>> {
-    let paths = fs::read_dir(folder)?.map(|entry| Ok(folder.join(entry?.file_name())));
-    let mut paths = paths.collect::<io::Result<Vec<_>>>()?;
-    paths.compact_sort();
-    Ok(paths)
-}
-
-/// Adds the regular files at `path`. Opening a named pipe would block, and a link to a folder could
-/// lead to another student's files.
-fn collect(path: &Path, depth: usize, files: &mut Vec<PathBuf>, notes: &mut Vec<String>) {
-    if path.is_file() {
-        files.push(path.to_owned());
-    } else if path.is_dir() && depth > 0 && (depth == MAX_DEPTH || !path.is_symlink()) {
-        match entries(path) {
-            Ok(inside) => inside
-                .iter()
-                .filter(|entry| !is_generated(entry))
-                .for_each(|entry| collect(entry, depth - 1, files, notes)),
-            Err(error) => notes.push(format!("cannot read {}: {}", shown(path), say::why(&error))),
-        }
-    }
-}
-
 /// Whether a file in a class folder can be a student's work, even if it is unreadable.
 pub(super) fn may_be_work(file: &Path, exercise: &Exercise) -> bool {
     let [needs_answers, needs_program] = needs(exercise);
@@ -143,9 +150,9 @@ pub(super) fn may_be_work(file: &Path, exercise: &Exercise) -> bool {
             || read_answers(file, exercise).is_ok_and(|answers| !answers.is_blank())
     };
     file.is_file()
-        && (is_archive(file)
+        && (is_attachment(file)
             || (needs_answers && is_answers())
-            || (needs_program && is_program(file)))
+            || (needs_program && (is_program(file) || is_source(file))))
 }
 
 fn is_named_answers(file: &Path) -> bool {
@@ -153,9 +160,21 @@ fn is_named_answers(file: &Path) -> bool {
     name.contains("answer") || name.contains(".toml.")
 }
 
+pub(super) fn is_named_program(file: &Path) -> bool {
+    is_copy_of("node", &names::original_name(file))
+}
+
+fn read_program(file: &Path) -> Result<PathBuf, Problem> {
+    if is_archive(file) {
+        return Err(Problem::unsupported(file));
+    }
+    files::why_not_a_program(file)
+        .map_or_else(|| Ok(file.to_owned()), |why| Err(Problem::unreadable(file, &why)))
+}
+
 fn read_answers(file: &Path, exercise: &Exercise) -> Result<Answers, Problem> {
     if is_archive(file) {
-        return Err(Problem::unreadable(file, "extract this archive first"));
+        return Err(Problem::unsupported(file));
     }
     Answers::read(file, exercise).map_err(|error| Problem::unreadable(file, &say::why(&error)))
 }
@@ -171,9 +190,13 @@ fn find_answers(
         is_named_answers(file) || (roots.contains(file) && has_extension(file, &["toml"]))
     });
     let (mut filled, mut blank, mut unreadable) = (Vec::new(), None, None);
+    let mut handouts = Vec::new();
     for file in named {
         match read_answers(file, exercise) {
-            Ok(answers) if answers.is_blank() => blank = blank.or(Some(answers)),
+            Ok(answers) if answers.is_blank() => {
+                handouts.push(file);
+                blank = blank.or(Some(answers));
+            }
             Ok(answers) => filled.push((file, answers)),
             Err(problem) => unreadable = unreadable.or(Some(problem)),
         }
@@ -181,59 +204,70 @@ fn find_answers(
     if filled.is_empty() {
         let read = |file: &PathBuf| read_answers(file, exercise).ok().filter(|it| !it.is_blank());
         let is_text =
-            |file: &&PathBuf| roots.contains(file) || has_extension(file, &["toml", "txt"]);
+            |file: &&PathBuf| roots.contains(file) || has_extension(file, &["toml", "txt", "md"]);
         filled.extend(others.into_iter().filter(is_text).filter_map(|it| Some((it, read(it)?))));
     }
     if filled.iter().any(|(_, answers)| !answers.agrees_with(&filled[0].1)) {
         return Err(Problem::ambiguous(filled.iter().map(|(file, _)| *file)));
     }
     let Some((file, answers)) = filled.into_iter().next() else {
+        // A blank handout is a zero only if nothing beside it can hold the answers.
+        let attachment = files.iter().find(|file| blank.is_some() && is_attachment(file));
         return unreadable
+            .or(attachment.map(|file| Problem::unsupported(file)))
             .map(Err)
             .or(blank.map(Ok))
-            .unwrap_or_else(|| Err(Problem::missing(ANSWERS, files)));
+            .unwrap_or_else(|| Err(Problem::missing(ANSWERS, files, roots)));
     };
     if !roots.iter().any(|root| *file == *root || *file == root.join(ANSWERS)) {
-        notes.push(format!("graded {}", shown(file)));
+        handouts.retain(|handout| handout.parent() != file.parent());
+        let not = if handouts.is_empty() { "" } else { ", not the blank " };
+        notes.push(format!("graded {}{not}{}", shown(file), list(handouts.into_iter())));
     }
     notes.extend(unreadable.map(|problem| format!("ignored an {}", problem.message)));
     Ok(answers)
 }
 
-/// Whether a file is a script or a compiled program. Permissions are no guide, because downloads
-/// lose them and some file systems make every file executable.
-fn is_program(file: &Path) -> bool {
-    let mut start = Vec::new();
-    let is_read = fs::File::open(file).and_then(|file| file.take(16).read_to_end(&mut start));
-    has_extension(file, &["py", "js", "mjs", "cjs", "exe"])
-        || (is_read.is_ok() && start.starts_with(b"#!"))
-        || start.starts_with(b"\x7fELF")
-        || (file.extension().is_none() && start.contains(&0))
-}
-
-/// Prefers programs named `node` to others, and the outermost folder to its subfolders.
-fn find_program(files: &[PathBuf], notes: &mut Vec<String>) -> Result<PathBuf, Problem> {
-    let is_named = |file: &PathBuf| is_copy_of("node", &names::original_name(file));
-    let mut found: Vec<&PathBuf> =
-        files.iter().filter(|file| is_named(file) || is_program(file)).collect();
+/// Prefers the student's programs to the untouched starter, those named `node` to others, and the
+/// outermost folder to its subfolders.
+fn find_program(
+    files: &[PathBuf],
+    roots: &[PathBuf],
+    exercise: &Exercise,
+    notes: &mut Vec<String>,
+) -> Result<PathBuf, Problem> {
+    let all = files.iter().filter(|file| is_named_program(file) || is_program(file));
+    let (starters, mut own): (Vec<_>, Vec<_>) = all.partition(|file| is_starter(file, exercise));
+    own.retain(|file| is_named_program(file) || !starters.iter().any(|it| imports(it, file)));
+    let is_other_work = |file: &&PathBuf| is_attachment(file) || is_source(file);
+    if own.is_empty() && !starters.is_empty() {
+        if let Some(file) = files.iter().find(is_other_work) {
+            return Err(Problem::unsupported(file));
+        }
+        own = starters;
+    }
     // An executable may have its source beside it.
     let rank = |file: &PathBuf| {
-        let is_executable = is_named(file) && file.extension().is_none();
-        (!is_named(file), file.components().count(), !is_program(file), !is_executable)
+        let is_named = is_named_program(file);
+        let is_executable = is_named && file.extension().is_none();
+        (!is_named, file.components().count(), !is_program(file), !is_executable)
     };
-    let Some(best) = found.iter().map(|file| rank(file)).min() else {
-        return Err(Problem::missing("program such as node.py", files));
+    let Some(best) = own.iter().map(|file| rank(file)).min() else {
+        return Err(Problem::missing("program such as node.py", files, roots));
     };
-    let passed_over = found.iter().copied().filter(|file| is_named(file) && rank(file).1 > best.1);
-    let passed_over = list(passed_over);
-    found.retain(|file| rank(file) == best);
-    if found[1..].iter().any(|file| fs::read(file).ok() != fs::read(found[0]).ok()) {
+    let (found, mut others): (Vec<_>, Vec<_>) = own.into_iter().partition(|it| rank(it) == best);
+    let graded = found[0];
+    if found[1..].iter().any(|file| fs::read(file).ok() != fs::read(graded).ok()) {
         return Err(Problem::ambiguous(found.into_iter()));
     }
-    if !passed_over.is_empty() {
-        notes.push(format!("graded {}, not {passed_over}", shown(found[0])));
-    } else if files.len() > 1 && !is_named(found[0]) {
-        notes.push(format!("graded {}", shown(found[0])));
+    let program = read_program(graded)?;
+    others.retain(|file| {
+        if is_named_program(file) { rank(file).1 > best.1 } else { !imports(graded, file) }
+    });
+    if !others.is_empty() {
+        notes.push(format!("graded {}, not {}", shown(graded), list(others.into_iter())));
+    } else if files.len() > 1 && !is_named_program(graded) {
+        notes.push(format!("graded {}", shown(graded)));
     }
-    Ok(found[0].clone())
+    Ok(program)
 }

@@ -1,0 +1,152 @@
+//! Lists a student's files, and recognizes work by its content.
+
+use std::fs;
+use std::io::{self, Read as _};
+use std::path::{Path, PathBuf};
+
+use rehearsal_scenarios::exercise::{Answers, Exercise};
+use rehearsal_sim::sort::CompactSort;
+
+use super::names::{self, has_extension, is_archive, is_document};
+use crate::cli::results::shown;
+use crate::cli::say;
+
+/// The number of folder levels that are searched.
+const MAX_DEPTH: usize = 8;
+/// The number of bytes of a program that are inspected.
+const MAX_BYTES: u64 = 1 << 20;
+
+/// The sorted entries of a folder.
+pub(super) fn entries(folder: &Path) -> io::Result<Vec<PathBuf>> {
+    let paths = fs::read_dir(folder)?.map(|entry| Ok(folder.join(entry?.file_name())));
+    let mut paths = paths.collect::<io::Result<Vec<_>>>()?;
+    paths.compact_sort();
+    Ok(paths)
+}
+
+/// The regular files at `root`. A folder that cannot be read gets a note.
+pub(super) fn collect(root: &Path, exercise: &Exercise, notes: &mut Vec<String>) -> Vec<PathBuf> {
+    walk(root, MAX_DEPTH, &|entry| is_generated(entry, exercise), notes)
+}
+
+/// Opening a named pipe would block, and a link to a folder could lead to another student's files.
+fn walk(
+    path: &Path,
+    depth: usize,
+    is_skipped: &dyn Fn(&Path) -> bool,
+    notes: &mut Vec<String>,
+) -> Vec<PathBuf> {
+    if path.is_file() {
+        return vec![path.to_owned()];
+    }
+    if !path.is_dir() || depth == 0 || (depth < MAX_DEPTH && path.is_symlink()) {
+        return Vec::new();
+    }
+    let inside = entries(path).unwrap_or_else(|error| {
+        notes.push(format!("cannot read {}: {}", shown(path), say::why(&error)));
+        Vec::new()
+    });
+    let inside = inside.iter().filter(|entry| !is_skipped(entry));
+    inside.flat_map(|entry| walk(entry, depth - 1, is_skipped, notes)).collect()
+}
+
+/// Whether a tool created the entry. A student's folder may have a name such as `results` too.
+pub(super) fn is_generated(path: &Path, exercise: &Exercise) -> bool {
+    is_tool_output(path) || (names::is_output_folder(path) && !holds_work(path, exercise))
+}
+
+/// Hidden files, build caches and installed packages.
+fn is_tool_output(path: &Path) -> bool {
+    names::is_hidden(path)
+        || ["pyvenv.cfg", "conda-meta", "CACHEDIR.TAG"].iter().any(|it| path.join(it).exists())
+        || (path.ends_with("node_modules") && !path.join(names::ANSWERS).exists())
+}
+
+/// Whether a folder contains more than scenarios and rehearsal's results.
+pub(super) fn holds_work(folder: &Path, exercise: &Exercise) -> bool {
+    walk(folder, MAX_DEPTH, &is_tool_output, &mut Vec::new()).iter().any(|file| {
+        names::is_part(file)
+            || is_archive(file)
+            || is_document(file)
+            || is_program(file)
+            || has_answers(file, exercise)
+    })
+}
+
+/// Whether a text file answers at least one task.
+pub(super) fn has_answers(file: &Path, exercise: &Exercise) -> bool {
+    has_extension(file, &["toml", "txt"])
+        && Answers::read(file, exercise).is_ok_and(|answers| !answers.is_blank())
+}
+
+fn head(file: &Path, bytes: u64) -> io::Result<Vec<u8>> {
+    let mut start = Vec::new();
+    fs::File::open(file)?.take(bytes).read_to_end(&mut start)?;
+    Ok(start)
+}
+
+/// Whether a file is a script or a compiled program. Permissions are no guide, because downloads
+/// lose them and some file systems make every file executable.
+pub(super) fn is_program(file: &Path) -> bool {
+    let start = head(file, 16).unwrap_or_default();
+    has_extension(file, &["py", "js", "mjs", "cjs", "exe"])
+        || start.starts_with(b"#!")
+        || start.starts_with(b"\x7fELF")
+        || (file.extension().is_none() && start.contains(&0))
+}
+
+/// Why a file is not a program at all, as opposed to a program with a mistake.
+pub(super) fn why_not_a_program(file: &Path) -> Option<String> {
+    // A script, ELF, Windows, and thin and universal Mach-O.
+    const EXECUTABLE: [&[u8]; 5] =
+        [b"#!", b"\x7fELF", b"MZ", b"\xcf\xfa\xed\xfe", b"\xca\xfe\xba\xbe"];
+    let bytes = match head(file, MAX_BYTES) {
+        Ok(bytes) => bytes,
+        Err(error) => return Some(say::why(&error)),
+    };
+    let text = String::from_utf8_lossy(&bytes);
+    let text = text.trim_start_matches('\u{feff}').trim_start();
+    let is_python = has_extension(file, &["py"]);
+    // Python requires UTF-8, unless one of the first two lines declares the encoding.
+    let is_misencoded = is_python
+        && std::str::from_utf8(&bytes).is_err_and(|error| error.error_len().is_some())
+        && !text.lines().take(2).any(|line| line.contains("coding"));
+    let why = if !is_python && EXECUTABLE.iter().any(|magic| bytes.starts_with(magic)) {
+        return None;
+    } else if text.is_empty() {
+        "it is empty"
+    } else if bytes.starts_with(b"\xff\xfe") || bytes.starts_with(b"\xfe\xff") {
+        "it is UTF-16 text; save it as UTF-8"
+    } else if text.contains('\0')
+        || ["PK\x03", "%PDF", "{\\rtf"].iter().any(|it| text.starts_with(it))
+    {
+        "it is not plain text"
+    } else if text.starts_with('<') {
+        "it is a web page, not a program"
+    } else if is_misencoded {
+        "it is not UTF-8 text; save it as UTF-8"
+    } else {
+        return None;
+    };
+    Some(why.to_owned())
+}
+
+fn text(file: &Path) -> String {
+    String::from_utf8_lossy(&head(file, MAX_BYTES).unwrap_or_default()).replace('\u{feff}', "")
+}
+
+/// Whether a file is the handout's program, apart from white space.
+pub(super) fn is_starter(file: &Path, exercise: &Exercise) -> bool {
+    let starter = exercise.starter.as_ref();
+    starter.is_some_and(|(_, code)| code.split_whitespace().eq(text(file).split_whitespace()))
+}
+
+/// Whether a script has an import statement that names `module`.
+pub(super) fn imports(script: &Path, module: &Path) -> bool {
+    let stem = names::stem(module);
+    text(script)
+        .lines()
+        .filter(|line| line.contains("import ") || line.contains("require("))
+        .flat_map(|line| line.split(|c: char| !c.is_alphanumeric() && c != '_' && c != '-'))
+        .any(|word| word == stem)
+}
