@@ -28,8 +28,15 @@ const EXCEPTIONS: &[(&str, &str, &str)] = &[
     ("txn-list-append", "fixed-", "the scenario has no faults"),
 ];
 
-const SETS: &str = "no-retry debounced gives-up-after-3 gives-up-after-7";
+const SETS: &str = "no-retry debounced gives-up-after-3 gives-up-after-7 serves-first hides-some";
 const STORES: &str = "local-reads writes-to-all drops-the-quorum needs-0 needs-1 needs-2";
+
+/// A wrong variant that is an example program with one edit: its name, the example, the old text and
+/// the new text.
+const MUTANTS: &[(&str, &str, &str, &str)] = &[
+    ("no-write-back", "register.py", r#"== "query":"#, r#"== "query" and is_write:"#),
+    ("votes-twice", "raft.py", " and self.voted_for in (None, src)", ""),
+];
 
 /// A workload or lab, the workload that its solutions serve, its right variants and its further wrong
 /// ones. A variant with a file extension is an example program.
@@ -55,8 +62,8 @@ const SOLUTIONS: &[(&str, &str, &str, &[&str])] = &[
         "right broadcast.py",
         &[SETS, "waits-for-all hub-0 hub-1 hub-2 hub-3"],
     ),
-    ("register-lab", "lin-kv", "right register.py", &[STORES, "volatile lazy-disk"]),
-    ("raft-lab", "lin-kv", "right raft.py", &[STORES, "volatile lazy-disk"]),
+    ("register-lab", "lin-kv", "right register.py", &[STORES, "volatile lazy-disk no-write-back"]),
+    ("raft-lab", "lin-kv", "right raft.py", &[STORES, "volatile lazy-disk votes-twice"]),
 ];
 
 /// A workload or a lab, with the runs that a solution must pass for each seed or student.
@@ -117,6 +124,12 @@ fn solutions(subject: &Subject) -> (&'static str, Vec<(String, Judgement)>) {
 fn install(place: &Place, workload: &str, variant: &str) -> PathBuf {
     if variant.contains('.') {
         return repository().join("examples/labs").join(variant);
+    }
+    if let Some((_, example, old, new)) = MUTANTS.iter().find(|(name, ..)| *name == variant) {
+        let source = std::fs::read_to_string(install(place, workload, example)).unwrap();
+        assert_eq!(source.matches(old).count(), 1, "{example} has changed");
+        place.write(example, source.replace(old, new));
+        return place.path(example);
     }
     let link = place.path(&format!("{workload}.{variant}"));
     std::os::unix::fs::symlink(example("test-solution"), &link).unwrap();
@@ -199,6 +212,10 @@ fn a_failure_names_the_defect() {
             "did not converge",
         ),
         ("broadcast", "fixed-0", "", "reads while a partition isolated"),
+        ("g-counter", "serves-first", "", "no update succeeded after"),
+        ("g-counter", "serves-first", " --set fault=[]", "no update succeeded after"),
+        ("g-counter", "hides-some", "", "the servers did not converge"),
+        ("g-set", "hides-some", "", "the servers did not converge"),
         ("lin-kv", "sharded", "", "the majority served none of its"),
         ("txn-rw-register", "fixed-0", "", "error_rate_at_most violated"),
         ("txn-rw-register", "fixed-0", " --set cluster.servers=2", "error_rate_at_most violated"),

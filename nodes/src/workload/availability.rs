@@ -23,6 +23,7 @@ const SLOW: Span = Span::secs(1);
 const MIN_READS: usize = 5;
 /// Followers may refuse requests, so fewer can all fail by chance.
 const MIN_MAJORITY_REQUESTS: usize = 20;
+const MIN_UPDATES: usize = 20;
 
 struct Attempt {
     server: NodeId,
@@ -83,17 +84,19 @@ impl Monitor<Event> for Availability {
         run.set_metric(PARTIAL_OUTAGE, self.longest_outage().0);
         let session = Session::current();
         // Other faults can make a correct program unavailable.
-        let Some(nemesis) = session.nemesis.as_ref().filter(|_| !session.has_other_faults) else {
-            return Ok(());
-        };
-        if session.pacer.lagged_badly(run.elapsed()) {
+        if session.has_other_faults || session.pacer.lagged_badly(run.elapsed()) {
             return Ok(());
         }
+        let partitions = session.nemesis.as_ref().map_or(&[][..], |nemesis| &nemesis.partitions);
         let is_due = |one: &&Partition| {
             one.to.since(one.from) >= LONG_PARTITION && one.to.0 <= run.elapsed().0
         };
-        let mut due = nemesis.partitions.iter().filter(is_due);
-        due.try_for_each(|partition| self.check(partition, session.workload))
+        let mut due = partitions.iter().filter(is_due);
+        due.try_for_each(|partition| self.check(partition, session.workload))?;
+        if session.workload.converges() && session.failure.get().is_none() {
+            self.check_updates(partitions)?;
+        }
+        Ok(())
     }
 }
 
@@ -117,6 +120,27 @@ impl Availability {
             outages.filter_map(|calls| Some(calls.last()?.0.since(calls[0].0))).max()
         };
         groups.into_values().filter_map(longest).max().unwrap_or_default()
+    }
+
+    /// Finds a cluster that stopped acknowledging updates early. Their outcomes are unknown, so the
+    /// history allows any final value. An update may wait for every server, so those sent during a
+    /// partition do not count.
+    fn check_updates(&self, partitions: &[Partition]) -> Result<(), Breach> {
+        let updates = || self.attempts.iter().filter(|one| !one.is_read);
+        // Without any success, the history check is inconclusive.
+        let Some(last) = updates().filter_map(|one| one.succeeded).max() else { return Ok(()) };
+        let is_connected =
+            |at: &SimTime| !partitions.iter().any(|one| (one.from..one.to).contains(at));
+        let calls = Vec::from_iter(updates().map(|one| one.called).filter(is_connected));
+        let unserved = calls.iter().filter(|at| **at > last).count();
+        if unserved < MIN_UPDATES || unserved * 3 < calls.len() * 2 {
+            return Ok(());
+        }
+        let message = format!(
+            "no update succeeded after {last}, although {unserved} more were sent while all servers \
+             were connected"
+        );
+        Err(Breach { message, nodes: Vec::new() })
     }
 
     fn check(&mut self, partition: &Partition, workload: Workload) -> Result<(), Breach> {

@@ -1,5 +1,7 @@
 //! Records the clients' history, and passes it to the workload's checker when the run ends.
 
+use std::collections::BTreeSet;
+
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::check::model::{Counter, CounterOp, CounterReply, Set, SetOp, SetReply};
 use rehearsal_sim::check::{Bar, Explanation, Verdict, counter_bounds, final_set, unique_ids};
@@ -215,7 +217,35 @@ impl Checker {
             }
             calls.pop();
         }
-        (Verdict::Pass, None)
+        // A crash may leave an unacknowledged update on only some servers.
+        let disagreement = self.disagreement().filter(|_| !session.has_other_faults);
+        disagreement.map_or((Verdict::Pass, None), |(verdict, server)| (verdict, Some(server)))
+    }
+
+    /// Finds a final read that differs from the first. An update with an unknown outcome must take
+    /// effect on all servers or on none.
+    fn disagreement(&self) -> Option<(Verdict, NodeId)> {
+        let ((first, _, expected), others) = self.final_reads.split_first()?;
+        others.iter().find_map(|(server, at, reply)| {
+            let (one, other) = (first.0 + 1, server.0 + 1);
+            let difference = match (expected, reply) {
+                (Reply::Total(a), Reply::Total(b)) if a != b => {
+                    format!("n{one} returned {a} and n{other} returned {b}")
+                }
+                (Reply::Elements(a), Reply::Elements(b)) => {
+                    let [a, b] = [a, b].map(BTreeSet::from_iter);
+                    let element = a.symmetric_difference(&b).next()?;
+                    let (has, lacks) =
+                        if a.contains(element) { (one, other) } else { (other, one) };
+                    format!("n{has} returned {element} and n{lacks} did not")
+                }
+                _ => return None,
+            };
+            let sentence =
+                format!("the servers did not converge: in the final reads, {difference}");
+            let found = Explanation { sentence, at_ns: at.0, ..Explanation::default() };
+            Some((Verdict::Fail(found), *server))
+        })
     }
 }
 

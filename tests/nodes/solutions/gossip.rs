@@ -18,6 +18,8 @@ pub(crate) struct Gossip {
     reads: BTreeMap<String, usize>,
     /// For `no-retry` and `debounced`, when to send the whole state.
     flush_ms: Option<u64>,
+    /// The number of updates from clients.
+    received: u64,
 }
 
 impl Gossip {
@@ -75,7 +77,16 @@ impl Service for Gossip {
             "broadcast" | "add" => {
                 let id = format!("{src}.{}", body["msg_id"]);
                 let value = ["message", "element", "delta"].iter().find_map(|name| body.get(name));
-                self.learn(node, &id, value.unwrap(), true);
+                self.received += 1;
+                // The history allows any outcome for an update that gets no reply.
+                match node.variant.as_str() {
+                    "serves-first" if self.received > 1 => return None,
+                    "hides-some" if self.received.is_multiple_of(2) => {
+                        self.updates.insert(id, value.unwrap().clone());
+                        return None;
+                    }
+                    _ => self.learn(node, &id, value.unwrap(), true),
+                }
                 if node.variant != "waits-for-all" {
                     return Some(json!({}));
                 }

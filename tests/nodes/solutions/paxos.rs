@@ -87,6 +87,11 @@ impl Paxos {
         Some(reply)
     }
 
+    fn read_locally(&self, body: &Value) -> Value {
+        let acceptor = self.acceptors.get(&number(&body["key"]));
+        json!({ "value": acceptor.map(|one| &one["state"]["value"]) })
+    }
+
     fn store(&self, node: &Node) {
         let values = Vec::from_iter(self.acceptors.values());
         node.send("rehearsal", &json!({ "type": "rewrite", "values": values }));
@@ -134,10 +139,7 @@ impl Service for Paxos {
                 let stored = list(&body["values"]).iter();
                 self.acceptors = stored.map(|one| (number(&one["key"]), one.clone())).collect();
             }
-            "read" if node.variant == "local-reads" => {
-                let acceptor = self.acceptors.get(&number(&body["key"]));
-                return Some(json!({ "value": acceptor.map(|one| &one["state"]["value"]) }));
-            }
+            "read" if node.variant == "local-reads" => return Some(self.read_locally(body)),
             "read" | "write" | "cas" => self.propose(node, message.clone(), node.now_ms),
             "prepare" | "accept" => return self.vote(node, kind, body),
             _ => self.count(node, kind, message),
@@ -150,7 +152,12 @@ impl Service for Paxos {
             self.store(node);
         }
         for proposal in std::mem::take(&mut self.proposals).into_values() {
-            if node.now_ms - proposal.since_ms < PATIENCE_MS {
+            let (age_ms, body) = (node.now_ms - proposal.since_ms, &proposal.request["body"]);
+            let drops_quorum = node.variant == "drops-the-quorum" && age_ms > PATIENCE_MS / 2;
+            // On a busy key, newer proposals would preempt this one even with a quorum of one.
+            if drops_quorum && body["type"] == "read" {
+                node.reply(&proposal.request, self.read_locally(body));
+            } else if age_ms < PATIENCE_MS {
                 self.propose(node, proposal.request, proposal.since_ms);
             }
         }
