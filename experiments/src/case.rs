@@ -18,6 +18,8 @@ pub(crate) enum Case {
     Unreached,
     /// It fails, but not because of the planted bug.
     Unrelated,
+    /// It fails, but not when it is repeated.
+    Unrepeatable,
     Undecided,
 }
 
@@ -27,6 +29,7 @@ impl Case {
     pub(crate) fn of(entry: &Entry, plan: &Plan, head: &Head, is_generated: bool) -> Case {
         let is_search = planted::is_bug_search(plan);
         match head.violations.first() {
+            Some(_) if is_search && !planted::repeats(entry, plan, head) => Case::Unrepeatable,
             Some(violation) if is_search => {
                 let control = planted::control((entry, plan), head, violation, &Watch::QUIET)
                     .expect("the engine catches panics of the protocol");
@@ -37,6 +40,7 @@ impl Case {
             }
             Some(violation) => Case::Violated(violation.clone().into(), None),
             None if is_search && planted::evaluations(head) == Some(0) => Case::Unreached,
+            None if planted::violates_anyway(entry, plan, head) => Case::Unrelated,
             None if head.verdict == Judgement::Pass || head.only_missed_faults() => Case::Passed,
             None if is_generated && is_unexercised(head) => Case::Passed,
             None => Case::Undecided,
@@ -69,6 +73,13 @@ impl Misses {
                 self.unrelated = Some(format!(
                     "inconclusive: {name} {UNRELATED}, so it is no detection. Run the test without \
                      the bug first.\n{reasons}{}",
+                    reproduce()
+                ));
+            }
+            Case::Unrepeatable if self.unrelated.is_none() => {
+                self.unrelated = Some(format!(
+                    "inconclusive: {name} failed, but a second run differed, so it is no detection. \
+                     Find the nondeterminism with `run --twice`.\n{}",
                     reproduce()
                 ));
             }

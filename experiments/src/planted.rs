@@ -46,3 +46,20 @@ pub(crate) fn is_unrelated(
         None => Ok(false),
     }
 }
+
+/// Whether a second run has the same events and violations.
+pub(crate) fn repeats(entry: &Entry, plan: &Plan, head: &Head) -> bool {
+    let again = (entry.run)(plan, head.seed, &Watch::QUIET).head;
+    let properties =
+        |head: &Head| Vec::from_iter(head.violations.iter().map(|one| one.property.clone()));
+    again.digest == head.digest && properties(&again) == properties(head)
+}
+
+/// Whether a violation that the plan expects also occurs without its planted bugs.
+pub(crate) fn violates_anyway(entry: &Entry, plan: &Plan, head: &Head) -> bool {
+    if !has_bugs(plan) || head.expected_violations().next().is_none() {
+        return false;
+    }
+    let control = (entry.run)(&without_bugs(plan), head.seed, &Watch::QUIET).head;
+    head.expected_violations().all(|name| control.expected_violations().any(|other| other == name))
+}

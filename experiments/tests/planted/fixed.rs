@@ -49,3 +49,18 @@ fn a_later_matrix_point_can_find_the_bug() {
     let failure = try_check(&text, 0..2, LATCH).unwrap_err();
     assert!(failure.contains("violated: intact") && failure.contains("--point 2"), "{failure}");
 }
+
+#[test]
+fn a_failure_that_does_not_repeat_is_no_detection() {
+    let text = scenario(&format!("bug = 'harmless'\nlatch.flaky = true\n{RESTART}"));
+    assert_no_detection("a second run differed", || try_check(&text, 0..3, LATCH));
+}
+
+#[test]
+fn an_expected_violation_must_need_the_bug() {
+    let text = |rest| scenario(&format!("expect = [{{ violates = 'intact' }}]\n{rest}\n{RESTART}"));
+    assert_eq!(try_check(&text("bug = 'damaging'"), 0..3, LATCH), Ok(()));
+    let error =
+        try_check(&text("bug = 'harmless'\nlatch.fragile = true"), 0..3, LATCH).unwrap_err();
+    assert!(error.contains("also fails without the bug"), "{error}");
+}

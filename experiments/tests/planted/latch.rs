@@ -1,5 +1,6 @@
 //! A test protocol whose nodes must never be damaged, and helpers to run it.
 
+use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use rehearsal_experiments::authoring::*;
@@ -10,6 +11,8 @@ pub(crate) static LATCH: &[Entry] = &[Entry::explorable::<Latch>()];
 
 pub(crate) const RESTART: &str = "[[fault]]\nat = '1s'\ncrash = 'n1'\nrestart_after = '10ms'\n";
 
+thread_local!(static HAS_RESTARTED: Cell<bool> = const { Cell::new(false) });
+
 /// Defects that need no planted bug.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
@@ -18,6 +21,8 @@ struct Config {
     fragile: bool,
     /// Whether a restart panics.
     panics: bool,
+    /// Whether the first restart in this thread damages a node, which is not deterministic.
+    flaky: bool,
 }
 impl protocol::Config for Config {}
 
@@ -64,6 +69,7 @@ impl Protocol for Latch {
         let mut is_damaged = size == 2;
         if fx.incarnation() > 0 {
             assert!(!fx.config().panics, "recovery failed");
+            is_damaged |= fx.config().flaky && !HAS_RESTARTED.replace(true);
             is_damaged |= mutant!(fx, Bug::Harmless, false, false);
             is_damaged |= mutant!(fx, Bug::Damaging, fx.config().fragile, true);
         }
