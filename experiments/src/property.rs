@@ -156,7 +156,7 @@ pub(crate) fn load_case(scenario: &str, catalog: &[Entry]) -> Result<(Entry, Pla
         .map_err(|report| format!("invalid scenario:\n{report}"))?;
     let seed = loaded.plan.seed;
     let mut plan = loaded.plan_for(seed).map_err(|report| report.to_string())?.into_owned();
-    plan.settings_mut().fault_check = FaultCheck::Off;
+    *plan.fault_check_mut() = FaultCheck::default();
     Ok((loaded.entry, plan, seed))
 }
 
@@ -190,8 +190,7 @@ fn check_seeds(
     search: Search<'_>,
 ) -> Result<Option<String>, String> {
     let (mut count, mut evidence, mut misses) = (0, Totals::default(), Misses::default());
-    // Text may come from the caller's own generator, whose faults can miss with every seed.
-    let mut faults_acted = matches!(source, Source::Text(_));
+    let mut faults_acted = false;
     for seed in seeds {
         count += 1;
         let plan = match loaded.plan_for(seed) {

@@ -58,7 +58,7 @@ fn allow_unmet_faults(plan: &mut Plan) {
     };
     let partitions = plan.faults.iter().enumerate().filter(|(_, one)| is_partition(&one.fault));
     let partitions: Vec<usize> = partitions.map(|(index, _)| index).collect();
-    plan.settings_mut().optional_faults.extend(partitions);
+    plan.fault_check_mut().optional.extend(partitions);
 }
 
 fn attempt(plan: &Plan, seed: u64, watch: &Watch, is_real_time: bool) -> (Record, Rc<Session>) {

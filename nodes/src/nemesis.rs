@@ -2,7 +2,7 @@
 //! the scenario language cannot express.
 
 use rehearsal_sim::law::Law;
-use rehearsal_sim::plan::{Fault, Plan, PlannedFault, Target, When};
+use rehearsal_sim::plan::{Fault, FaultCheck, Plan, PlannedFault, Target, When};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::random::{Purpose, Seed, Stream};
 use rehearsal_sim::record::Strike;
@@ -86,7 +86,10 @@ impl Nemesis {
             PlannedFault::once(*from, Some(to.since(*from)), Fault::Partition(groups))
         });
         plan.faults.splice(self.fault..=self.fault, faults);
-        let optional = &mut plan.settings_mut().optional_faults;
+        let FaultCheck { scripted, optional, .. } = plan.fault_check_mut();
+        if *scripted > self.fault {
+            *scripted = *scripted + self.partitions.len() - 1;
+        }
         optional.retain(|fault| *fault != self.fault);
         for later in optional.iter_mut().filter(|fault| **fault > self.fault) {
             *later = *later + self.partitions.len() - 1;

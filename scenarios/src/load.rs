@@ -5,7 +5,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use rehearsal_sim::catalog::Entry;
-use rehearsal_sim::plan::{FaultCheck, Plan};
+use rehearsal_sim::plan::{OnMiss, Plan};
 use rehearsal_sim::simulation::Digest;
 use serde_json::Value;
 
@@ -369,6 +369,14 @@ impl Draft {
         }
     }
 
+    /// Text in memory may come from the caller's own generator, whose faults can miss.
+    fn require_faults(&self, plan: &mut Plan) {
+        let is_in_memory = self.texts.first().is_some_and(|(_, origin)| *origin == Origin::Memory);
+        plan.fault_check_mut().scripted = plan.faults.len();
+        plan.fault_check_mut().on_miss =
+            if is_in_memory { OnMiss::Warn } else { OnMiss::Inconclusive };
+    }
+
     /// One point of the matrix, or the scenario where it has none; nothing when it is wrong.
     fn point(&mut self, number: Option<u32>, catalog: &[Entry]) -> (Option<Loaded>, Vec<Finding>) {
         let mut tree = self.tree.clone();
@@ -391,7 +399,7 @@ impl Draft {
         if let Some((plan, entry)) = &mut resolved
             && !crate::generated::has_random_faults(&self.sources)
         {
-            plan.settings_mut().fault_check = FaultCheck::Observed;
+            self.require_faults(plan);
             resolve::unused::warn(&mut desk, entry, plan);
         }
         let swarm = resolved

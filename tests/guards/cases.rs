@@ -2,7 +2,7 @@
 
 use rehearsal::sim::record::Judgement::{self, Fail, Inconclusive, Pass};
 
-use crate::support::{load_text, load_warnings, run};
+use crate::support::{load, load_text, load_warnings, run};
 
 macro_rules! case {
     ($name:literal) => {
@@ -17,7 +17,11 @@ const RAFT: &str = "protocol = \"raft\"\nduration = \"6s\"\nworkload.rate = \"50
 #[track_caller]
 fn output(text: &str, set: &[&str], verdict: Judgement) -> String {
     let set: Vec<String> = set.iter().map(|one| (*one).to_owned()).collect();
-    let loaded = load_text(text, &set).unwrap_or_else(|report| panic!("{report}"));
+    // Only a file, not text in memory, requires each fault to act with this seed.
+    let file = tempfile::NamedTempFile::with_suffix(".toml").unwrap();
+    std::fs::write(&file, text).unwrap();
+    let loaded =
+        load(file.path().to_str().unwrap(), &set).unwrap_or_else(|report| panic!("{report}"));
     let head = run(&loaded).head;
     let mut lines = load_warnings(&loaded);
     lines.push(head.headline());
@@ -57,7 +61,7 @@ fn leader_selects_the_natural_node() {
         ("transactions", "coordinator1"),
     ] {
         let set = ["duration=9s", "fault=[{at=\"8s\",crash=\"leader\"}]"].map(str::to_owned);
-        let record = run(&crate::support::load(protocol, &set).unwrap());
+        let record = run(&load(protocol, &set).unwrap());
         assert_eq!(record.faults[0].nodes, [node], "{protocol}");
     }
     let crash = "fault=[{at=\"2s\",crash=\"leader\"}]";
@@ -95,6 +99,14 @@ fn a_partition_must_cut_a_message() {
     shows(text, &[], Inconclusive, "no message was sent across it");
     output(text, &["fault=[{at=\"5s\",for=\"5s\",partition=[[\"api1\"],[\"clients\"]]}]"], Fail);
     shows(text, &["expect=[]"], Pass, "fault 1 had no effect");
+}
+
+#[test]
+fn text_in_memory_only_gets_a_warning_of_a_miss() {
+    let head = run(&load_text(case!("services-isolate-cuts-nothing"), &[]).unwrap()).head;
+    assert_eq!((head.verdict, head.headline().as_str()), (Pass, "fault 1 had no effect"));
+    let head = run(&load_text(case!("akka-disk-settings-ignored"), &[]).unwrap()).head;
+    assert_eq!(head.verdict, Inconclusive);
 }
 
 #[test]
@@ -140,6 +152,29 @@ fn a_scripted_fault_must_act() {
         ),
     ] {
         shows(RAFT, &[&format!("fault=[{ineffective}]")], Inconclusive, reason);
+        passes_cleanly(RAFT, &[&format!("fault=[{effective}]")]);
+    }
+}
+
+#[test]
+fn a_fault_needs_a_magnitude_and_a_running_target() {
+    let crash_loop = |up| {
+        format!("{{at=\"1s\",for=\"1s\",crash_loop={{nodes=\"n1\",up=\"{up}\",down=\"1s\"}}}}")
+    };
+    let slow = |restart| {
+        format!(
+            "{{at=\"1s\",crash=\"n1\",restart_after=\"{restart}\"}},{{at=\"2s\",for=\"2s\",slow={{nodes=\"n1\",step=\"1ms\"}}}}"
+        )
+    };
+    let loss = |share| format!("{{at=\"1s\",loss={share}}}");
+    let drift = |by| format!("{{at=\"1s\",clock_drift={{nodes=\"n1\",by=\"{by}ppm\"}}}}");
+    for (ineffective, effective) in [
+        (crash_loop("5s"), crash_loop("500ms")),
+        (slow("4s"), slow("2s")),
+        (loss(0.0), loss(0.01)),
+        (drift(0), drift(1)),
+    ] {
+        output(RAFT, &[&format!("fault=[{ineffective}]")], Inconclusive);
         passes_cleanly(RAFT, &[&format!("fault=[{effective}]")]);
     }
 }
@@ -194,9 +229,31 @@ fn a_collapse_is_no_recovery() {
         Fail,
         "collapse without an active fault; operations that failed or timed out: 4513",
     );
-    shows(text, &["expect=[{recovered_within=\"1h\"}]"], Fail, "never");
+    shows(
+        text,
+        &["expect=[{recovered_within=\"1h\"}]"],
+        Inconclusive,
+        "failures lasted until the end",
+    );
     let output = output(text, &["workload.rate=100/s"], Pass);
     assert!(!output.contains("collapse"), "{output}");
+}
+
+#[test]
+fn a_recovery_must_be_observed() {
+    let text = case!("kafka-partition-stays-down");
+    shows(text, &[], Inconclusive, "failures lasted until the end");
+    output(text, &["duration=30s"], Fail);
+    let failover = ["kafka.broker.default.replication.factor=3", "duration=40s"];
+    passes_cleanly(text, &[failover[0], failover[1], "expect=[{recovered_within=\"20s\"}]"]);
+    let restart = "fault=[{at=\"10s\",crash=\"leader\",restart_after=\"1s\"}]";
+    let output = output(text, &["kafka.broker.num.partitions=1", restart, "expect=[]"], Pass);
+    assert!(!output.contains("collapse"), "{output}");
+}
+
+#[test]
+fn an_inner_timeout_is_no_rejection() {
+    shows(case!("services-inner-timeout"), &[], Inconclusive, "slow operations that failed");
 }
 
 #[test]

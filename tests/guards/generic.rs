@@ -8,7 +8,7 @@ use rayon::prelude::*;
 use rehearsal::protocols::catalog::CATALOG;
 use rehearsal::scenarios::{self, Loaded};
 use rehearsal::sim::catalog::{Entry, WORLD_METRICS};
-use rehearsal::sim::plan::Watch;
+use rehearsal::sim::plan::{OnMiss, Watch};
 use rehearsal::sim::record::Judgement;
 
 use crate::support::{MeasuredResult, load_text, load_warnings, run_warnings, starter};
@@ -100,7 +100,8 @@ impl Bench {
 
     fn load(entry: &Entry, settings: &str) -> Option<Loaded> {
         let text = starter(entry);
-        let mut set = vec!["duration=8s".to_owned(), "expect=[]".to_owned()];
+        let mut set =
+            vec!["duration=8s".to_owned(), "expect=[{metric.messages_sent={min=0}}]".to_owned()];
         if text.contains("\nrate = \"200/s\"") {
             set.push("workload.rate=20/s".to_owned());
         }
@@ -119,13 +120,17 @@ impl Bench {
 
     fn observe(&mut self, settings: &str) -> Option<Observed> {
         let observe = || {
-            let loaded = Bench::load(&self.entry, settings)?;
+            let mut loaded = Bench::load(&self.entry, settings)?;
+            // As in a scenario file.
+            loaded.plan.fault_check_mut().on_miss = OnMiss::Inconclusive;
             let watch = Watch { keeps_history: true, ..Watch::QUIET };
             let record = (loaded.entry.run)(&loaded.plan, loaded.plan.seed, &watch);
             let result = (MeasuredResult::of(&record), format!("{:?}", record.told));
             let mut warnings = load_warnings(&loaded);
             warnings.extend(run_warnings(&record));
             warnings.retain(|warning| warning.contains(" no effect"));
+            let undecided = record.head.expectations.iter().filter(|one| one.holds.is_none());
+            warnings.extend(undecided.map(|one| one.expect.clone()));
             Some((result, warnings.into_iter().collect()))
         };
         self.known.entry(settings.to_owned()).or_insert_with(observe).clone()

@@ -19,7 +19,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use rehearsal_sim::catalog::{Entry, WORLD_METRICS};
-use rehearsal_sim::plan::{ErasedConfig, FaultCheck, Plan, PlannedNode};
+use rehearsal_sim::plan::{ErasedConfig, Plan, PlannedNode};
 use rehearsal_sim::time::Span;
 use serde_json::Value;
 
@@ -206,7 +206,7 @@ impl Swarm {
         let (text, families) = day::write(self, seed, profile);
         let request = Request::of(&self.scenario);
         let mut plan = load_text(text.as_bytes(), &request, &self.catalog)?.plan;
-        plan.settings_mut().fault_check = FaultCheck::Possible(self.scripted_faults);
+        plan.fault_check_mut().scripted = self.scripted_faults;
         Ok(Drawn { plan, text, profile, families })
     }
 

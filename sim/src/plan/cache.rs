@@ -6,7 +6,7 @@ use std::any::Any;
 use std::fmt;
 use std::sync::{Arc, OnceLock};
 
-use super::Settings;
+use super::{FaultCheck, Settings};
 
 /// A plan's distributions as sampling tables, built by the first run and shared by all seeds. If the
 /// plan changes afterwards, the engine notices and builds new tables. This type also stores
@@ -15,6 +15,7 @@ use super::Settings;
 pub struct Laws {
     cache: Arc<OnceLock<Arc<dyn Any + Send + Sync>>>,
     pub(super) settings: Settings,
+    pub(super) fault_check: FaultCheck,
 }
 
 impl Laws {

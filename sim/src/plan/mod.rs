@@ -8,6 +8,7 @@ mod clock;
 mod disk;
 mod expectation;
 mod fault;
+mod fault_check;
 mod network;
 mod node;
 mod pace;
@@ -24,11 +25,13 @@ pub use clock::Clock;
 pub use disk::{Damage, Disk};
 pub use expectation::{Expect, Expectation};
 pub use fault::{DiskFault, Ending, Fault, Occurrence, PlannedFault, Target, Trigger, When};
+#[doc(hidden)]
+pub use fault_check::{FaultCheck, OnMiss};
 pub use network::{Burst, LinkRule, Network, Order, Place, PlaceLink, Sharing, Topology, Wire};
 pub use node::PlannedNode;
 pub use pace::{Curve, Frequency, Phase, Spread};
 pub use processor::Processor;
-pub use settings::{Connections, Cpu, FaultCheck, Settings};
+pub use settings::{Connections, Cpu, Settings};
 pub use weather::{Change, Ends, Scope, Weather};
 pub use workload::{HotKeys, Load, SizeLaw, Workload};
 
@@ -91,6 +94,18 @@ impl Plan {
     /// Mutable access to [`Plan::settings`].
     pub fn settings_mut(&mut self) -> &mut Settings {
         &mut self.laws.settings
+    }
+
+    /// What a run requires of the scripted faults. Not a stable API.
+    #[doc(hidden)]
+    pub fn fault_check(&self) -> &FaultCheck {
+        &self.laws.fault_check
+    }
+
+    /// Mutable access to [`Plan::fault_check`]. Not a stable API.
+    #[doc(hidden)]
+    pub fn fault_check_mut(&mut self) -> &mut FaultCheck {
+        &mut self.laws.fault_check
     }
 
     /// How the disk of a node behaves.

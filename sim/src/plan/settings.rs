@@ -1,4 +1,4 @@
-//! Plan settings for connections, processing cost and the check of scripted faults.
+//! Plan settings for connections and processing cost.
 
 use std::collections::BTreeMap;
 
@@ -17,26 +17,6 @@ pub struct Settings {
     pub cpu: Cpu,
     /// Replacements for `cpu`, by node name.
     pub node_cpus: BTreeMap<String, Cpu>,
-    /// What a run requires of its scripted faults. Not a stable API.
-    #[doc(hidden)]
-    pub fault_check: FaultCheck,
-    /// The faults that may happen to have no effect, by index. Not a stable API.
-    #[doc(hidden)]
-    pub optional_faults: Vec<usize>,
-}
-
-/// When a fault without effect makes a run inconclusive. This applies only to protocols that
-/// implement [`Protocol::uses`](crate::protocol::Protocol::uses). Not a stable API.
-#[doc(hidden)]
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum FaultCheck {
-    /// Never: generated faults may miss.
-    #[default]
-    Off,
-    /// If one of the first so many faults needs a feature that its targets do not use.
-    Possible(usize),
-    /// If any fault had no effect in the run.
-    Observed,
 }
 
 /// Settings of the TCP-like transport.

@@ -238,7 +238,7 @@ impl<'a> dyn Engine<'a> + '_ {
         if value != 0 {
             None
         } else if WORLD_METRICS.contains(&name) {
-            let no_failover = name == "failover_ns" && needs_sample;
+            let no_failover = name == "failover_ns" && (needs_sample || self.no_process_died());
             no_failover.then_some("no failover occurred").or_else(|| self.why_idle(name))
         } else if needs_sample && name.strip_suffix("_max").is_some_and(is_unset) {
             Some("the gauge was never set")
@@ -319,8 +319,9 @@ impl<'a> dyn Engine<'a> + '_ {
     /// sooner has an unknown latency, and enough of those leave the percentile undecided.
     fn latency_at_most(&self, window: Window, one_in: u64, bound: Span) -> Finding {
         let mut all = self.latencies(window, bound);
-        // A failure that is faster than the slow successes is a rejection, not a timeout.
-        let slow = percentile(&mut all, one_in.max(100)).unwrap_or_default();
+        // A failure that is as fast as a usual success is a rejection, not a timeout.
+        let [median, p99] = [2, 100].map(|one_in| percentile(&mut all, one_in).unwrap_or_default());
+        let slow = p99.min(Span(median.0.saturating_mul(2)));
         let (mut failed, mut gave_up) = (0, 0);
         for (row, waited) in self.world().ledger.unserved(window) {
             if waited > bound {
@@ -396,21 +397,27 @@ impl<'a> dyn Engine<'a> + '_ {
         let failing_until = aftermath.last().map_or(after.0, |row| row.called);
         let successes = world.ledger.successes((failing_until, EVER.1));
         let recovery = successes.map(|row| row.ended.since(after.0)).min();
-        let recovery = recovery.filter(|_| !world.ledger.ends_with(aftermath));
         let mut measured = match recovery {
             Some(span) => beside(span, most),
             None if world.ledger.successes(after).next().is_some() => "never".to_owned(),
             None => return Finding::new("nothing succeeded after the last fault", false, evidence),
         };
         let holds = recovery.is_some_and(|span| span <= most);
-        if !holds && !aftermath.is_empty() {
+        let is_over = world.ledger.is_over(aftermath);
+        if !is_over && recovery.is_some() {
+            measured = format!("at least {measured}, as failures lasted until the end");
+        }
+        if !(aftermath.is_empty() || holds && is_over) {
             let failed = aftermath.iter().filter(|row| row.status != Status::Ok).count();
             measured += &format!(
                 "; {failed} of the first {} operations after the last fault failed",
                 aftermath.len()
             );
         }
-        Finding::new(&measured, holds, evidence)
+        match holds && !is_over {
+            true => Finding::undecided(&measured, evidence),
+            false => Finding::new(&measured, holds, evidence),
+        }
     }
 }
 

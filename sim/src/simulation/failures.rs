@@ -72,16 +72,18 @@ impl Ledger {
         &after[..worst.0]
     }
 
-    /// Whether too few operations follow an [aftermath](Ledger::aftermath) to show that it is over.
-    /// The last ones cannot have timed out yet.
-    pub(super) fn ends_with(&self, aftermath: &[Row]) -> bool {
-        let (Some(failed), Some(last)) = (aftermath.last(), self.rows.last()) else { return false };
-        let later = self.rows.iter().rev().take_while(|row| row.called > failed.called).count();
-        last.called.since(failed.called).0 < 2 * UNANSWERED.0 && later * 10 < aftermath.len()
+    /// Whether the operations that follow an [aftermath](Ledger::aftermath) show that it is over.
+    pub(super) fn is_over(&self, aftermath: &[Row]) -> bool {
+        let (Some(failed), Some(last)) = (aftermath.last(), self.rows.last()) else { return true };
+        let later = &self.rows[self.rows.partition_point(|row| row.called <= failed.called)..];
+        // The operations of the last second cannot count as unanswered yet.
+        let is_long = last.called.since(failed.called).0 >= 2 * UNANSWERED.0;
+        let unserved = later.iter().filter(|row| row.status != Status::Ok).count();
+        later.len() >= 10 && (is_long || unserved * 10 <= later.len())
     }
 
-    /// Names a collapse, or a large share of failures. `calm_since` is the end of the last fault, or
-    /// `None` while a fault lasts.
+    /// Names a collapse, or a large share of failures. `calm_since` is the time from which no fault
+    /// explains them, or `None` while a fault lasts.
     pub(super) fn failure_warning(
         &self,
         calm_since: Option<SimTime>,

@@ -7,7 +7,7 @@ use super::progress::Progress;
 use super::run::Judged;
 use crate::assessment::{Assessment, JobStatus};
 use crate::check::Verdict;
-use crate::plan::{Expect, Watch};
+use crate::plan::{Expect, OnMiss, Watch};
 use crate::record::{EvidenceWriter, Judgement, Measured, Violation, ViolationKind};
 use crate::time::Span;
 
@@ -17,13 +17,17 @@ pub(crate) const LINEARIZABLE: &str = "linearizable";
 /// A process that exits this often is in a restart loop.
 const RESTART_LOOP: u32 = 3;
 
+/// For this long after a fault, failures belong to an ordinary recovery and are no collapse.
+const RECOVERY: Span = Span::secs(10);
+
 impl<'a> dyn Engine<'a> + '_ {
     pub(super) fn judge(&mut self, watch: &Watch) -> Judged {
         let mut results = self.results(watch);
         let expectations = &self.plan().expectations;
         let findings: Vec<Finding> =
             expectations.iter().map(|expectation| self.measure(expectation, &results)).collect();
-        let ineffective = if self.is_cut_short() { Vec::new() } else { self.ineffective_faults() };
+        let mut ineffective =
+            if self.is_cut_short() { Vec::new() } else { self.ineffective_faults() };
         self.add_warnings(&mut results, &ineffective);
         self.store_evidence(&mut results, &findings);
         let Results { mut violations, progress, mut assessment, .. } = results;
@@ -56,6 +60,8 @@ impl<'a> dyn Engine<'a> + '_ {
         }
         self.add_failed_expectations(&measured, &mut violations);
         if !expectations.is_empty() && violations.is_empty() {
+            let must_act = self.plan().fault_check().on_miss == OnMiss::Inconclusive;
+            ineffective.retain(|fault| must_act || !fault.is_by_chance);
             add_ineffective(ineffective, &mut measured, &mut assessment);
         }
         let verdict = if !violations.is_empty() {
@@ -116,7 +122,9 @@ impl<'a> dyn Engine<'a> + '_ {
     fn add_warnings(&self, results: &mut Results, ineffective: &[Ineffective]) {
         let (world, run) = (self.world(), &mut results.assessment);
         let is_calm = world.bands.iter().all(|band| band.to_ns.is_some());
-        let calm_since = is_calm.then_some(world.last_fault_end);
+        let recovery =
+            if world.struck.is_empty() { Span::ZERO } else { RECOVERY.max(self.longest_wait()) };
+        let calm_since = is_calm.then(|| world.last_fault_end.after(recovery));
         run.warnings.extend(world.ledger.failure_warning(calm_since, world.now));
         let looping = world.faults.exits.values().filter(|exits| **exits >= RESTART_LOOP);
         run.warn_count("processes in a restart loop", looping.count() as u64);
@@ -132,7 +140,9 @@ impl<'a> dyn Engine<'a> + '_ {
         }
         run.warn_of("damage_withheld", "disk damage withheld by the `disk.damage` budget");
         for Ineffective { fault, .. } in ineffective {
-            run.warn(&format!("fault {} had no effect", fault + 1));
+            if !self.is_counted_as_missed(*fault) {
+                run.warn(&format!("fault {} had no effect", fault + 1));
+            }
         }
     }
 

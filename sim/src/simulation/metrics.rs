@@ -7,7 +7,7 @@ use super::leadership::{CANDIDATE, Leadership};
 use super::ledger::EVER;
 use crate::assessment::Assessment;
 use crate::catalog::WORLD_METRICS;
-use crate::record::Metrics;
+use crate::record::{Health, Metrics};
 use crate::uses::Feature;
 
 pub(super) const NO_LEADER: &str = "the protocol reports no leader";
@@ -105,6 +105,12 @@ impl<'a> dyn Engine<'a> + '_ {
         } else {
             None
         }
+    }
+
+    /// Whether a protocol with a declaration lost no process, so that no failover was possible.
+    pub(super) fn no_process_died(&self) -> bool {
+        let world = self.world();
+        world.uses.is_some() && world.standings.iter().all(|change| change.health != Health::Down)
     }
 
     /// Whether a measurement of the protocol is zero only because it has no sample. A bound of zero

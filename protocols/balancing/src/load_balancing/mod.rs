@@ -274,7 +274,8 @@ impl Protocol for LoadBalancing {
         }
     }
 
-    fn assess(_: &Self::Config, run: &mut Assessment) {
+    fn assess(config: &Self::Config, run: &mut Assessment) {
+        run.scheduled("deployments", config.deploy.iter().map(|deploy| deploy.begin));
         run.accepts_any_reply();
     }
 

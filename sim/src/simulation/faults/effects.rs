@@ -2,8 +2,9 @@
 
 use rehearsal_core::sorted::SortedSet;
 
-use crate::plan::{Change, DiskFault, Expect, Fault, FaultCheck, Target, Weather};
+use crate::plan::{Change, DiskFault, Expect, Fault, OnMiss, Target, Weather};
 use crate::protocol::NodeId;
+use crate::random::Chance;
 use crate::simulation::disk::Activity;
 use crate::simulation::engine::Engine;
 use crate::uses::{Feature, Uses};
@@ -13,9 +14,11 @@ use crate::uses::{Feature, Uses};
 pub(super) struct Observations {
     /// The faults that hit a node at least once, by index in the plan.
     hit: SortedSet<usize>,
-    /// Those for which that is enough.
+    /// Those that are known to have had an effect.
     effective: SortedSet<usize>,
     disks: Vec<FaultyDisk>,
+    /// Active faults of clocks and processors, and their targets that were down when they began.
+    down: Vec<(usize, NodeId)>,
 }
 
 /// One disk during one occurrence of a fault.
@@ -41,7 +44,7 @@ pub(in crate::simulation) struct Ineffective {
 
 impl<'a> dyn Engine<'a> + '_ {
     fn observes_faults(&self) -> bool {
-        self.plan().settings().fault_check == FaultCheck::Observed && self.world().uses.is_some()
+        self.plan().fault_check().on_miss != OnMiss::Ignore && self.world().uses.is_some()
     }
 
     /// Starts to observe an occurrence of a fault that has found its targets.
@@ -50,32 +53,38 @@ impl<'a> dyn Engine<'a> + '_ {
         let Some(uses) = self.world().uses.filter(|_| self.observes_faults()) else { return };
         self.faults_mut().observed.hit.insert(index);
         let fault = &plan.faults[index].fault;
-        let is_effective = match Feature::needed_by(fault) {
-            Some(Feature::Disk) => {
-                for node in nodes.iter().copied() {
-                    let disk = FaultyDisk {
-                        strike,
-                        node,
-                        at_start: self.activity(node),
-                        at_end: None,
-                        was_misread: false,
-                    };
-                    self.faults_mut().observed.disks.push(disk);
+        let feature = Feature::needed_by(fault);
+        if feature == Some(Feature::Disk) {
+            for node in nodes.iter().copied() {
+                let at_start = self.activity(node);
+                let disk = FaultyDisk { strike, node, at_start, at_end: None, was_misread: false };
+                self.faults_mut().observed.disks.push(disk);
+            }
+        } else if is_in_network(fault) {
+            self.observe_network(strike, fault);
+        } else if feature.is_some()
+            || matches!(fault, Fault::Slow { .. } | Fault::ClockDrift { .. })
+        {
+            let role = |id: NodeId| plan.nodes[id.index()].role;
+            for id in nodes
+                .iter()
+                .copied()
+                .filter(|id| feature.is_none_or(|it| uses.has_on(it, role(*id))))
+            {
+                match self.node(id).is_up() {
+                    true => self.observe_effect(strike),
+                    false => self.faults_mut().observed.down.push((strike, id)),
                 }
-                false
             }
-            Some(feature) => {
-                nodes.iter().any(|id| uses.has_on(feature, plan.nodes[id.index()].role))
-            }
-            None if is_in_network(fault) => {
-                self.observe_network(strike, fault);
-                false
-            }
-            None => true,
-        };
-        if is_effective {
-            self.faults_mut().observed.effective.insert(index);
+        } else if !matches!(fault, Fault::CrashLoop { .. }) {
+            self.observe_effect(strike);
         }
+    }
+
+    /// Records that an occurrence of a fault had an effect.
+    pub(super) fn observe_effect(&mut self, strike: usize) {
+        let faults = self.faults_mut();
+        faults.observed.effective.insert(faults.strikes[strike].fault);
     }
 
     fn observe_network(&mut self, strike: usize, fault: &Fault) {
@@ -92,6 +101,7 @@ impl<'a> dyn Engine<'a> + '_ {
 
     /// Records the state of the disks when an occurrence of a fault ends.
     pub(super) fn observe_end(&mut self, strike: usize) {
+        self.faults_mut().observed.down.retain(|(of, _)| *of != strike);
         let mut disks = std::mem::take(&mut self.faults_mut().observed.disks);
         for disk in disks.iter_mut().rev().skip_while(|disk| disk.strike != strike) {
             if disk.strike != strike {
@@ -102,8 +112,13 @@ impl<'a> dyn Engine<'a> + '_ {
         self.faults_mut().observed.disks = disks;
     }
 
-    /// Records whether a node that is about to start will find an unreadable record.
+    /// Records the faults that a node meets when it starts.
     pub(super) fn observe_boot(&mut self, id: NodeId) {
+        for (strike, _) in
+            self.faults().observed.down.clone().into_iter().filter(|(_, node)| *node == id)
+        {
+            self.observe_effect(strike);
+        }
         if self.faults().observed.disks.is_empty() || !self.node(id).disk().has_unreadable() {
             return;
         }
@@ -118,14 +133,14 @@ impl<'a> dyn Engine<'a> + '_ {
         self.node(id).disk().activity()
     }
 
+    /// Whether the counts of faults that hit no node or were never injected include this one.
+    pub(in crate::simulation) fn is_counted_as_missed(&self, fault: usize) -> bool {
+        self.observes_faults() && !self.faults().observed.hit.contains(&fault)
+    }
+
     /// The scripted faults that had no effect, in the order of the plan.
     pub(in crate::simulation) fn ineffective_faults(&self) -> Vec<Ineffective> {
         let plan = self.plan();
-        let scripted = match plan.settings().fault_check {
-            FaultCheck::Off => return Vec::new(),
-            FaultCheck::Possible(count) => count,
-            FaultCheck::Observed => plan.faults.len(),
-        };
         let Some(uses) = self.world().uses else { return Vec::new() };
         let check = |(index, fault): (usize, &Fault)| {
             if let Some(feature) = uses.missing_for(fault, plan) {
@@ -138,7 +153,8 @@ impl<'a> dyn Engine<'a> + '_ {
             let reason = self.observes_faults().then(|| self.why_ineffective(index, fault))??;
             Some(Ineffective { fault: index, reason: reason.to_owned(), is_by_chance: true })
         };
-        let faults = plan.faults.iter().take(scripted).map(|planned| &planned.fault);
+        let faults =
+            plan.faults.iter().take(plan.fault_check().scripted).map(|planned| &planned.fault);
         faults.enumerate().filter_map(check).collect()
     }
 
@@ -147,8 +163,14 @@ impl<'a> dyn Engine<'a> + '_ {
         // A restart may be a precaution after other faults.
         let is_precaution =
             fault.repairs() && self.plan().faults.iter().any(|other| !other.fault.repairs());
-        let is_optional = self.plan().settings().optional_faults.contains(&index);
-        if is_precaution || is_optional || faults.observed.effective.contains(&index) {
+        let is_optional = self.plan().fault_check().optional.contains(&index);
+        if is_precaution || is_optional {
+            return None;
+        }
+        if is_zero(fault) {
+            return Some("its magnitude is zero; for a control run, set `optional = true`");
+        }
+        if faults.observed.effective.contains(&index) {
             return None;
         }
         if !faults.occurred.contains(&index) {
@@ -165,7 +187,11 @@ impl<'a> dyn Engine<'a> + '_ {
                 let mut disks = faults.observed.disks.iter().filter(|disk| is_its(disk.strike));
                 (!disks.any(|disk| self.affected(disk, fault))).then_some(unaffected_disk(fault))
             }
-            _ if !is_in_network(fault) => Some("its target does not read the wall clock"),
+            Fault::CrashLoop { .. } => Some("it crashed no process; make `up` shorter than `for`"),
+            Fault::Slow { .. } | Fault::ClockDrift { .. } => Some("its target was down"),
+            _ if !is_in_network(fault) => {
+                Some("its target was down, or does not read the wall clock")
+            }
             _ if self.world().network.met().iter().any(|strike| is_its(*strike)) => None,
             Fault::Partition(_) | Fault::Bridge(_) | Fault::Ring => Some(
                 "no message was sent across it; to cut a node off from clients or other roles, name \
@@ -220,6 +246,22 @@ fn unaffected_disk(fault: &DiskFault) -> &'static str {
             "its target never read the damage: nodes read their disks only when they start; add a \
              `crash` with `restart_after`"
         }
+    }
+}
+
+fn is_zero(fault: &Fault) -> bool {
+    match fault {
+        Fault::Loss(chance) => *chance == Chance::NEVER,
+        Fault::Weather(Weather { change, .. }) => match change {
+            Change::Loss(chance) | Change::Duplicate(chance) | Change::Corrupt(chance) => {
+                *chance == Chance::NEVER
+            }
+            Change::Burst(burst) => burst.begins == Chance::NEVER || burst.loss == Chance::NEVER,
+            _ => false,
+        },
+        Fault::ClockJump { by, .. } | Fault::ClockOffset { by, .. } => by.0 == 0,
+        Fault::ClockDrift { by, .. } => by.0 == 0,
+        _ => false,
     }
 }
 

@@ -85,6 +85,7 @@ impl<'a> dyn Engine<'a> + '_ {
             self.turn(strike, id, crashes);
         }
         if crashes {
+            self.observe_effect(strike);
             self.crash(id);
         } else if crashed {
             self.restart(id);
