@@ -168,8 +168,15 @@ fn students_in_a_section_folder_are_not_merged() {
     {
         place.write(&format!("class/{file}.toml"), solution("quorums"));
     }
+    place.write("class/d/ed/answers.toml", solution("quorums"));
+    place.run_line("exercise quorums --out class/d/flo").exits(0);
     let run = place.run_line("grade quorums class --json").exits(3);
-    let expected = json!([["a", "ambiguous", 0], ["b", "ambiguous", 0], ["c", "found", 5]]);
+    let expected = json!([
+        ["a", "ambiguous", 0],
+        ["b", "ambiguous", 0],
+        ["c", "found", 5],
+        ["d", "ambiguous", 0]
+    ]);
     assert_eq!(summary(&run.json()), expected);
     assert!(run.out.contains("(ann, bob)") && run.out.contains("(cy.toml, di.toml)"));
     let section = place.run_line("grade quorums class/a --json").exits(0).json();

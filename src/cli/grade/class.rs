@@ -142,6 +142,22 @@ fn shared_folder(root: &Path, exercise: &Exercise) -> Option<PathBuf> {
     if work.is_empty() {
         work = select(&is_part);
     }
+    common_folder(&work).or_else(|| {
+        // A student who returns the untouched handout needs a row too.
+        work.retain(|file| file.parent() != Some(root) || is_part(file));
+        work.extend(select(&|file| {
+            if needs_answers {
+                is_part(file) && !is_named_program(file)
+            } else {
+                files::is_starter(file, exercise)
+            }
+        }));
+        common_folder(&work)
+    })
+}
+
+/// The folder in which the paths of `work` diverge, unless that folder is itself a submission.
+fn common_folder(work: &[&Path]) -> Option<PathBuf> {
     let mut parents = work.first()?.ancestors().skip(1);
     let folder = parents.find(|folder| work.iter().all(|file| file.starts_with(folder)))?;
     if work.iter().any(|file| file.parent() == Some(folder) && is_part(file)) {
