@@ -14,6 +14,7 @@ use rehearsal_sim::invariant::Invariant;
 
 pub(super) use replication::register;
 pub use replication::{COMMITTED_SURVIVES, REPLICAS_AGREE};
+#[cfg(not(test))]
 pub(crate) use waits::exclude_missing;
 
 /// The parts of the accounting that the `pipeline` protocol shares. Not a stable API.
