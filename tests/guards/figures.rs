@@ -17,6 +17,7 @@ fn figures(entry: &Entry) -> Vec<String> {
     let counters: Vec<_> = head.counters().map(|(name, _)| (name.to_owned().into(), 1)).collect();
     head.metrics.extend(counters);
     let unevaluated = head.counters().filter(|(name, _)| head.evaluated_metric(name).is_none());
+    let unevaluated = unevaluated.filter(|(name, _)| entry.metrics.contains(name));
     let shown = head.key_figures().into_iter().map(|figure| figure.metric);
     let all = shown.chain(unevaluated.map(|(name, _)| name.to_owned()));
     all.map(|metric| format!("{}.{metric}", entry.name)).collect()

@@ -66,12 +66,13 @@ fn booting_is_no_evidence() {
     let mut held = held_without_servers("1ns");
     // A failure detector runs on the client, and crashed servers are its input.
     held.retain(|check| !check.starts_with("heartbeat: "));
-    // The first primary and Kafka's partition leaders lead from the start.
+    // These protocols have a leader from the start.
     held.sort();
     held.dedup();
     assert_eq!(
         held,
-        ["kafka", "pipeline", "primary-backup"].map(|name| format!("{name}: leaders_at_most = 1"))
+        ["counter", "dataflow", "disaster-recovery", "kafka", "pipeline", "primary-backup"]
+            .map(|name| format!("{name}: leaders_at_most = 1"))
     );
 }
 

@@ -100,6 +100,8 @@ fn integer_ranges_match_what_protocols_accept() {
                 range.split(' ').map(|word| word.parse::<i64>().or(Err(word))).collect();
             let (min, max) = match words[..] {
                 _ if key.contains("NAME") || key.contains("[]") => continue,
+                // A release accepted any value, so one that is no duration means the default.
+                _ if key.contains(".group.m") && key.ends_with(".session.timeout.ms") => continue,
                 // The table is shared with `kafka`; the pipeline page states this lower limit.
                 _ if key == "pipeline.broker.num.partitions" => (1, Some(64)),
                 [Ok(min), Err("to"), Ok(max)] => (min, Some(max)),

@@ -50,7 +50,7 @@ pub(crate) struct Config {
     /// Capacity of the actor's mailbox, or 0 for unbounded. Further messages become dead letters.
     pub(super) mailbox_capacity: u32,
     /// The supervisor's response to a failure of the actor.
-    #[schemars(extend("x-requires" = { "failure-rate": true }))]
+    #[schemars(extend("x-requires" = { "failure-rate": true, "/cluster.stores": true }))]
     pub(super) supervision: Supervision,
     /// First delay of "restart-with-backoff". Akka has no default for the backoff settings.
     #[schemars(extend("x-shortest" = "1ms"))]
