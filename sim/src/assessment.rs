@@ -16,6 +16,8 @@ pub struct Assessment {
     pub(crate) weaker: Vec<(&'static str, &'static str)>,
     /// The metrics that were set when the run ended.
     pub(crate) computed: Vec<&'static str>,
+    /// The metrics whose true value may be higher, each with the reason.
+    pub(crate) lower_bounds: Vec<(&'static str, &'static str)>,
 }
 
 /// How a job ended: work that the protocol does without client operations.
@@ -54,6 +56,7 @@ impl Assessment {
             unchecked,
             weaker,
             computed: Vec::new(),
+            lower_bounds: Vec::new(),
         }
     }
 
@@ -111,6 +114,12 @@ impl Assessment {
     /// Marks invariants or metrics as not evaluated. Expectations about them are inconclusive.
     pub fn unchecked(&mut self, names: &[&'static str], reason: &'static str) {
         self.unchecked.extend(names.iter().map(|name| (*name, reason)));
+    }
+
+    /// Marks metrics whose true value may be higher. An upper bound on them can fail, but is otherwise
+    /// inconclusive.
+    pub fn lower_bound(&mut self, names: &[&'static str], reason: &'static str) {
+        self.lower_bounds.extend(names.iter().map(|name| (*name, reason)));
     }
 
     /// Names the weaker guarantee that a property amounted to in this run.

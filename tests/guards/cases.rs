@@ -252,6 +252,36 @@ fn a_recovery_must_be_observed() {
 }
 
 #[test]
+fn a_window_must_be_able_to_exceed_the_bound_on_unavailability() {
+    let bound = "expect=[{unavailable_at_most=\"1s\",during=\"5s..6s\"}]";
+    shows(RAFT, &[bound, "fault=[{at=\"2s\",crash=\"servers\"}]"], Inconclusive, "too short");
+    passes_cleanly(RAFT, &[bound]);
+}
+
+#[test]
+fn bounds_on_deliveries_need_deliveries_and_true_clocks() {
+    let text = case!("kafka-partition-stays-down");
+    let latency = "expect=[{metric.latency_p99_ns={max=10_000_000_000}}]";
+    let jump = "fault=[{at=\"1ms\",clock_jump={nodes=\"consumers\",by=\"-2s\"}}]";
+    passes_cleanly(text, &[latency, "fault=[]"]);
+    shows(text, &[latency, jump], Inconclusive, "wall clocks");
+    shows(
+        text,
+        &[latency, "fault=[]", "node.consumer1.clock.offset=-2s"],
+        Inconclusive,
+        "wall clocks",
+    );
+    let duplicates = "expect=[{metric.records_duplicated={max=0}}]";
+    passes_cleanly(text, &[duplicates, "fault=[]"]);
+    shows(
+        text,
+        &[duplicates, "fault=[{at=\"0s\",crash=\"consumers\"}]"],
+        Inconclusive,
+        "delivered",
+    );
+}
+
+#[test]
 fn an_inner_timeout_is_no_rejection() {
     shows(case!("services-inner-timeout"), &[], Inconclusive, "slow operations that failed");
 }

@@ -21,6 +21,8 @@ use crate::time::{SimTime, Span};
 const BUILT_IN: [&str; 4] = ["panicked", "livelock", "message_storm", "queue_growth"];
 pub(super) const NO_SERVER: &str = "all servers were down from the start";
 const NO_SUCCESS: &str = "no operation succeeded";
+const NO_SUCCESS_IN_WINDOW: &str =
+    "nothing succeeded in the window, which is too short to exceed the bound";
 
 type Window = (SimTime, SimTime);
 
@@ -120,7 +122,14 @@ impl<'a> dyn Engine<'a> + '_ {
             Expect::UnavailableAtMost(most) => {
                 let longest = ledger.unavailable(window, now);
                 let evidence = operations(ledger.active(window));
-                Finding::new(&beside(longest, *most), longest <= *most, evidence)
+                let is_vacuous = window.1.min(now).since(window.0.min(now)) <= *most
+                    && evidence.count > 0
+                    && ledger.counts().ok > 0
+                    && ledger.successes(window).next().is_none();
+                match is_vacuous {
+                    true => Finding::undecided(NO_SUCCESS_IN_WINDOW, evidence),
+                    false => Finding::new(&beside(longest, *most), longest <= *most, evidence),
+                }
             }
             Expect::RecoveredWithin(most) => self.recovered(*most),
         };
@@ -207,7 +216,8 @@ impl<'a> dyn Engine<'a> + '_ {
         };
         let holds = min.is_none_or(|min| value >= min) && max.is_none_or(|max| value <= max);
         let trivial = || self.why_trivial(name, value, max, run).filter(|_| holds);
-        match run.why_unchecked(name).or_else(trivial) {
+        let understated = || self.why_understated(name, run).filter(|_| holds && max.is_some());
+        match run.why_unchecked(name).or_else(understated).or_else(trivial) {
             Some(reason) => Finding::unexamined(reason, "events"),
             // A node can count while it boots, before any event.
             None => {

@@ -7,7 +7,9 @@ use super::leadership::{CANDIDATE, Leadership};
 use super::ledger::EVER;
 use crate::assessment::Assessment;
 use crate::catalog::WORLD_METRICS;
+use crate::plan::Fault;
 use crate::record::{Health, Metrics};
+use crate::skew::Skew;
 use crate::uses::Feature;
 
 pub(super) const NO_LEADER: &str = "the protocol reports no leader";
@@ -105,6 +107,31 @@ impl<'a> dyn Engine<'a> + '_ {
         } else {
             None
         }
+    }
+
+    /// Why the true value of a metric may be higher than the measured one.
+    pub(super) fn why_understated(&self, name: &str, run: &Assessment) -> Option<&'static str> {
+        let declared = run.lower_bounds.iter().find(|(of, _)| *of == name);
+        let is_end_to_end = matches!(name, "latency_p50_ns" | "latency_p99_ns");
+        let skewed = (is_end_to_end && self.has_skewed_wall_clock())
+            .then_some("it compares the wall clocks of two nodes, and the scenario skews them");
+        declared.map(|(_, reason)| *reason).or(skewed)
+    }
+
+    fn has_skewed_wall_clock(&self) -> bool {
+        let (plan, Some(uses)) = (self.plan(), self.world().uses) else { return false };
+        let mut readers =
+            plan.nodes.iter().filter(|node| uses.has_on(Feature::WallClock, node.role));
+        let is_of_clock = |fault: &Fault| {
+            Feature::needed_by(fault) == Some(Feature::WallClock)
+                && uses.missing_for(fault, plan).is_none()
+        };
+        readers.any(|node| node.clock.unwrap_or(plan.clock).offset != Skew::default())
+            || self
+                .world()
+                .struck
+                .iter()
+                .any(|strike| is_of_clock(&plan.faults[strike.fault].fault))
     }
 
     /// Whether a protocol with a declaration lost no process, so that no failover was possible.

@@ -97,6 +97,15 @@ pub(super) fn assess(config: &Config, run: &mut Assessment) {
         run.warn_of(metric, text);
     }
     warn_of_limits(run);
+    if run.metric("records_delivered") == 0 {
+        let names = [
+            "records_duplicated",
+            "records_duplicated_by_consumer",
+            "records_reordered",
+            "aborted_reads",
+        ];
+        run.lower_bound(&names, "no record was delivered");
+    }
     if run.metric("records_sent") == 0 {
         let names =
             ["records_lost", "records_duplicated", "records_late", "stall_ns", "consumer_lag_max"];

@@ -199,6 +199,10 @@ impl Protocol for MessageQueue {
         crate::kafka::checks::exclude_missing(run, sent.saturating_sub(processed), sent, reason);
         if run.metric("processed") == 0 {
             run.warn("no message was processed");
+            run.lower_bound(
+                &["processed_again", "processed_out_of_order"],
+                "no message was processed",
+            );
         }
     }
 }

@@ -66,7 +66,7 @@ impl Crashes {
 /// Each latency percentile, and the `n` for which one record in `n` is slower.
 const PERCENTILES: [(&str, u64); 2] = [("latency_p50_ns", 2), ("latency_p99_ns", 100)];
 
-/// Marks the latency percentiles as unknown that fall among the `missing` of `total` records.
+/// Marks the latency percentiles as lower bounds that fall among the `missing` of `total` records.
 pub(crate) fn exclude_missing(
     run: &mut Assessment,
     missing: u64,
@@ -75,7 +75,7 @@ pub(crate) fn exclude_missing(
 ) {
     for (name, one_in) in PERCENTILES {
         if missing > total / one_in {
-            run.unchecked(&[name], reason);
+            run.lower_bound(&[name], reason);
         }
     }
 }

@@ -164,6 +164,17 @@ pub(super) fn assess(config: &Config, run: &mut Assessment) {
         run.warn("no record was sent");
         run.unchecked(METRICS, "no record was sent");
     }
+    if run.metric("delivered") == 0 {
+        let names = [
+            "duplicated",
+            "duplicated_by_job",
+            "duplicated_by_consumer",
+            "overcounted",
+            "undercounted",
+            "output_lag_max",
+        ];
+        run.lower_bound(&names, "no record was delivered");
+    }
     run.warn_of("overcounted", "overcounted");
     run.warn_of("undercounted", "undercounted");
     warn_of_limits(run);
