@@ -55,7 +55,12 @@ const SOLUTIONS: &[(&str, &str, &str, &[&str])] = &[
         &["drops-records hides-newest keeps-last-30 mixes-keys polls-one-key forgets-commits"],
     ),
     ("txn-rw-register", "txn-rw-register", "right", &["forgets"]),
-    ("txn-list-append", "txn-list-append", "right", &["forgets stale-reads"]),
+    (
+        "txn-list-append",
+        "txn-list-append",
+        "right",
+        &["forgets stale-reads"],
+    ),
     (
         "broadcast-lab",
         "broadcast",
@@ -196,6 +201,14 @@ fn run(workload: &str, variant: &str, line: &str) -> Said {
     let mut command = place.command(&[]);
     command.args(words(line)).arg("--bin").arg(install(&place, workload, variant));
     Said::of(&command.output().unwrap())
+}
+
+#[test]
+fn transactions_need_both_reads_and_writes() {
+    for variant in ["ignores-reads", "ignores-writes"] {
+        let said = run("txn-list-append", variant, "run maelstrom/txn-list-append --no-trace");
+        assert!(said.out.starts_with("INCONCLUSIVE") || said.out.starts_with("FAIL"), "{said:?}");
+    }
 }
 
 #[test]

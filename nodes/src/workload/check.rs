@@ -146,6 +146,12 @@ impl Checker {
         for call in &self.history.calls {
             let is_ok = matches!(call.outcome, Outcome::Ok(_));
             counts.entry(call.operation.name()).or_default()[usize::from(is_ok)] += 1;
+            // The reads and the writes of transactions are two types.
+            let Request::Txn(micros) = &call.operation else { continue };
+            for micro in micros {
+                let kind = if micro.written().is_some() { "txn write" } else { "txn read" };
+                counts.entry(kind).or_default()[usize::from(is_ok)] += 1;
+            }
         }
         counts.values().any(|[failed, ok]| *failed >= 5 && *ok == 0)
     }
