@@ -128,7 +128,7 @@ fn a_file_that_is_not_a_program_is_flagged() {
     for (student, content) in ('a'..).zip(contents) {
         place.write(&format!("class/{student}/node.py"), content);
     }
-    for (student, file) in ('g'..).zip(["final.zip", "lab.docx", "main.go", "lab.py.txt"]) {
+    for (student, file) in ('g'..).zip(["final.zip", "lab.gdoc", "main.go", "lab.py.txt"]) {
         place.run_line(&format!("exercise broadcast-lab --out class/{student}")).exits(0);
         place.write(&format!("class/{student}/{file}"), "work");
     }

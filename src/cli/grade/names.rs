@@ -20,7 +20,10 @@ pub(super) fn is_archive(path: &Path) -> bool {
 }
 
 pub(super) fn is_document(path: &Path) -> bool {
-    has_extension(path, &["pdf", "doc", "docx", "odt", "rtf", "pages", "ipynb"])
+    has_extension(
+        path,
+        &["pdf", "doc", "docx", "odt", "rtf", "pages", "ipynb", "gdoc", "url", "webloc"],
+    )
 }
 
 /// A file that can hold a student's work in a form that cannot be graded.
@@ -37,7 +40,7 @@ pub(super) fn is_source(path: &Path) -> bool {
 /// Hidden files, backups and caches.
 pub(super) fn is_hidden(path: &Path) -> bool {
     matches!(name(path).as_bytes(), [b'.' | b'~', ..] | [b'_', b'_', ..] | [.., b'~'])
-        || has_extension(path, &["bak"])
+        || (has_extension(path, &["bak"]) && !path.is_dir())
 }
 
 /// Whether the name is one that a handout, rehearsal or a build tool gives a folder.
