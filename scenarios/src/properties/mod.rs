@@ -170,7 +170,8 @@ impl Expander<'_> {
             let is_wrapped = follows_secret
                 && field(&property.name, schema).is_none()
                 && !is_unmodelled(&property.name, schema);
-            follows_secret = is_wrapped || secret::is_name(&property.name);
+            follows_secret =
+                is_wrapped || (secret::is_name(&property.name) && property.value.is_empty());
             let label = label(&property, is_wrapped, name, schema);
             let Property { name, value, .. } = property;
             let key = Site::new(source, start..start + name.len());
