@@ -158,3 +158,14 @@ fn flags_are_accepted() {
     }
     assert!(!accepts("no-such-subcommand", "--json"));
 }
+
+#[test]
+fn shards_of_a_release_can_be_merged() {
+    let shards = repository().join("tests/released/634c5499/shards");
+    let output = Place::new().command(&["merge", "--json"]).arg(&shards).output().unwrap();
+    let (out, err) =
+        (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    let digest = fs::read_to_string(shards.join("digest.txt")).unwrap();
+    assert!(output.status.success() && out.contains(digest.trim()), "{out}{err}");
+    assert!(err.contains("another build ran these shards"), "{err}");
+}

@@ -20,6 +20,8 @@ use crate::text::{clean, shown, why};
 pub struct Merge {
     seeds: Range<u64>,
     journals: Vec<PathBuf>,
+    /// The build that wrote them, which may be an earlier one than this.
+    build: Option<String>,
     points: Vec<Point>,
 }
 
@@ -46,7 +48,12 @@ impl Merge {
             owner: owner(loaded, check_budget),
             rows: BTreeMap::new(),
         };
-        Merge { seeds, journals: Vec::new(), points: points.iter().map(point).collect() }
+        Merge {
+            seeds,
+            journals: Vec::new(),
+            build: None,
+            points: points.iter().map(point).collect(),
+        }
     }
 
     /// Indexes the intact rows of a journal, and returns whether all of it was intact.
@@ -55,14 +62,15 @@ impl Merge {
         let (found, metadata) = read.map_err(|error| unreadable(path, &error))?;
         let Some(theirs) = found.owner else { return Ok(false) };
         let ours = &self.points[0].owner;
-        if (&theirs.version, &theirs.build) != (&ours.version, &ours.build) {
+        let build = self.build.get_or_insert_with(|| theirs.build.clone());
+        if theirs.version != ours.version || theirs.build != *build {
             let version = clean(&theirs.version);
             return Err(Failure::new(
                 format!("{} was written by another build (version {version})", shown(path)),
-                "run every shard and the merge with copies of one executable",
+                "run every shard with copies of one executable",
             ));
         }
-        let Some(point) = self.points.iter_mut().find(|point| point.owner == theirs) else {
+        let Some(point) = self.points.iter_mut().find(|point| point.owner.key == theirs.key) else {
             return Err(Failure::new(
                 format!("{} belongs to another sweep, of {}", shown(path), clean(&theirs.scenario)),
                 "its scenario or options differ from those of the shards; leave it out",
@@ -86,6 +94,11 @@ impl Merge {
             }
         }
         Ok(found.damaged == 0 && found.end == metadata.len())
+    }
+
+    /// Whether the shards were run by another executable than this one.
+    pub fn is_of_another_build(&self) -> bool {
+        self.build.as_ref().is_some_and(|build| *build != self.points[0].owner.build)
     }
 
     /// The missing and failed seeds of each point. With `fail_fast`, nothing after the first failure

@@ -49,6 +49,9 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
             say::warn(&format!("skipping damaged or incomplete lines of {}", shown(&journal)));
         }
     }
+    if merge.is_of_another_build() {
+        say::warn("another build ran these shards; their results are merged as stored");
+    }
     let coverage = merge.coverage(sweep.fail_fast);
     if coverage.iter().any(|point| !point.missing.is_empty()) {
         say::out(&incomplete(&sweep, manifest.shard, &coverage))?;
