@@ -55,12 +55,7 @@ const SOLUTIONS: &[(&str, &str, &str, &[&str])] = &[
         &["drops-records hides-newest keeps-last-30 mixes-keys polls-one-key forgets-commits"],
     ),
     ("txn-rw-register", "txn-rw-register", "right", &["forgets"]),
-    (
-        "txn-list-append",
-        "txn-list-append",
-        "right",
-        &["forgets stale-reads"],
-    ),
+    ("txn-list-append", "txn-list-append", "right", &["forgets stale-reads"]),
     (
         "broadcast-lab",
         "broadcast",
@@ -209,6 +204,12 @@ fn transactions_need_both_reads_and_writes() {
         let said = run("txn-list-append", variant, "run maelstrom/txn-list-append --no-trace");
         assert!(said.out.starts_with("INCONCLUSIVE") || said.out.starts_with("FAIL"), "{said:?}");
     }
+}
+
+#[test]
+fn adding_zero_is_no_evidence() {
+    let said = run("pn-counter", "adds-zero", "run maelstrom/pn-counter --no-trace --set fault=[]");
+    assert!(said.out.starts_with("INCONCLUSIVE") || said.out.starts_with("FAIL"), "{said:?}");
 }
 
 #[test]

@@ -145,6 +145,10 @@ impl Checker {
         let mut counts = SortedMap::<&str, [u64; 2]>::new();
         for call in &self.history.calls {
             let is_ok = matches!(call.outcome, Outcome::Ok(_));
+            // Adding zero succeeds even on a counter that never changes.
+            if matches!(call.operation, Request::Add(0)) {
+                continue;
+            }
             counts.entry(call.operation.name()).or_default()[usize::from(is_ok)] += 1;
             // The reads and the writes of transactions are two types.
             let Request::Txn(micros) = &call.operation else { continue };

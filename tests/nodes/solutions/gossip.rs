@@ -81,6 +81,7 @@ impl Service for Gossip {
                 // The history allows any outcome for an update that gets no reply.
                 match node.variant.as_str() {
                     "serves-first" if self.received > 1 => return None,
+                    "adds-zero" if body["delta"] != 0 => return None,
                     "hides-some" if self.received.is_multiple_of(2) => {
                         self.updates.insert(id, value.unwrap().clone());
                         return None;
