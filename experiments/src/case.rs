@@ -13,6 +13,7 @@ use crate::violations::reasons;
 pub(crate) enum Case {
     Passed,
     /// A counterexample. It has a control run if the test searches for a planted bug.
+    #[cfg_attr(not(feature = "prop"), allow(dead_code, reason = "only generated tests read it"))]
     Violated(Box<Violation>, Option<Control>),
     /// Nothing failed, and the code of the planted bug never ran.
     Unreached,
