@@ -127,6 +127,12 @@ pub fn load_text(text: &[u8], request: &Request<'_>, catalog: &[Entry]) -> Resul
     Draft::read(in_memory(text, request), request, catalog)?.one(catalog)
 }
 
+/// Like [`load_text`], for text that was generated from a loaded scenario and so holds no secrets.
+pub(crate) fn load_derived(text: &str, name: &str, catalog: &[Entry]) -> Result<Loaded, Report> {
+    let request = &Request::of(name);
+    Draft::merge(in_memory(text.as_bytes(), request), request, &mut Redactor::idle())?.one(catalog)
+}
+
 /// Loads every point of a scenario's matrix, or only the requested one. A scenario without a matrix
 /// has one point.
 ///

@@ -20,6 +20,8 @@ const PLACEHOLDER: &str = "hidden-";
 pub struct Redactor<'a> {
     catalog: &'a [Entry],
     values: Vec<String>,
+    /// Whether the documents derive from one that was redacted, so that there is nothing to find.
+    is_idle: bool,
 }
 
 impl std::fmt::Debug for Redactor<'_> {
@@ -31,7 +33,12 @@ impl std::fmt::Debug for Redactor<'_> {
 impl<'a> Redactor<'a> {
     /// Creates a redactor for the settings of these protocols.
     pub fn new(catalog: &'a [Entry]) -> Self {
-        Redactor { catalog, values: Vec::new() }
+        Redactor { catalog, values: Vec::new(), is_idle: false }
+    }
+
+    /// Creates a redactor for documents that were generated from a loaded scenario.
+    pub(crate) fn idle() -> Self {
+        Redactor { is_idle: true, ..Redactor::new(&[]) }
     }
 
     /// Redacts any other argument, in case it is a secret setting that lacks its `--set`.
@@ -75,6 +82,9 @@ impl<'a> Redactor<'a> {
 
     /// Redacts a scenario, even one with syntax errors, and keeps its line numbers.
     pub(crate) fn document(&mut self, text: &str) -> String {
+        if self.is_idle {
+            return text.to_owned();
+        }
         let (table, errors) = DeTable::parse_recoverable(text);
         let mut spans = Vec::new();
         self.visit_table(table.get_ref(), &mut Vec::new(), &mut spans);

@@ -25,7 +25,7 @@ use serde_json::Value;
 
 use crate::diagnose;
 use crate::language::{Profiles, SwarmTable};
-use crate::load::{Loaded, Request, load_text};
+use crate::load::{Loaded, load_derived};
 use crate::read::Desk;
 use crate::report::Report;
 use crate::resolve::each;
@@ -204,8 +204,7 @@ impl Swarm {
     fn draw(&self, seed: u64) -> Result<Drawn, Report> {
         let profile = self.profile(seed);
         let (text, families) = day::write(self, seed, profile);
-        let request = Request::of(&self.scenario);
-        let mut plan = load_text(text.as_bytes(), &request, &self.catalog)?.plan;
+        let mut plan = load_derived(&text, &self.scenario, &self.catalog)?.plan;
         plan.fault_check_mut().scripted = self.scripted_faults;
         Ok(Drawn { plan, text, profile, families })
     }

@@ -6,7 +6,7 @@ use serde_json::{Map, Value};
 
 use super::families::FAMILIES;
 use super::{Swarm, day, heal_time};
-use crate::load::{Loaded, Request, load_text};
+use crate::load::{Loaded, load_derived};
 use crate::report::Report;
 use crate::sizes::Sizes;
 use crate::toml_text;
@@ -62,7 +62,7 @@ impl SearchSpace<'_> {
             self.sizes(),
             toml_text::document(variant)
         );
-        let plan = load_text(text.as_bytes(), &Request::of(name), &self.0.catalog)?.plan;
+        let plan = load_derived(&text, name, &self.0.catalog)?.plan;
         Ok((text, plan))
     }
 

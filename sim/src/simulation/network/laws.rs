@@ -25,6 +25,10 @@ pub(crate) struct NetworkLaws {
     pub(super) refuse: bool,
     /// Whether the latency is always the same, where no rule says otherwise.
     is_constant: bool,
+    /// Whether any link duplicates messages.
+    pub(super) duplicates: bool,
+    /// Whether any link has a bandwidth, or there is a topology.
+    pub(super) has_queues: bool,
 }
 
 /// Members that the same rules name.
@@ -141,7 +145,21 @@ impl NetworkLaws {
         let topology = plan.topology.as_ref();
         let topology = topology.map(|topology| TopologyLaws::compile(topology, nodes, &base));
         let (refuse, is_constant) = (plan.refuse, matches!(plan.latency, Law::Constant(_)));
-        NetworkLaws { base, senders, receivers, kinds, ruled, topology, refuse, is_constant }
+        let any = |has: fn(&LinkLaw) -> bool| has(&base) || ruled.iter().any(has);
+        let duplicates = any(|link| link.duplicate != Chance::NEVER);
+        let has_queues = topology.is_some() || any(|link| link.wire.bandwidth.is_some());
+        NetworkLaws {
+            base,
+            senders,
+            receivers,
+            kinds,
+            ruled,
+            topology,
+            refuse,
+            is_constant,
+            duplicates,
+            has_queues,
+        }
     }
 
     /// Whether every message arrives, and each after the same time.
@@ -162,6 +180,7 @@ impl NetworkLaws {
     }
 
     /// What holds for a message between its two nodes.
+    #[inline(always)]
     pub(super) fn of(&self, at: Address) -> &LinkLaw {
         if self.ruled.is_empty() {
             return &self.base;

@@ -75,6 +75,10 @@ pub(crate) struct Network {
     is_calm: bool,
     /// Whether nothing depends on draws as long as it is calm: every message arrives after the same time.
     is_certain: bool,
+    /// False while no message can be duplicated.
+    may_duplicate: bool,
+    /// False while no message can wait for a wire or a clog, or cross several links.
+    may_go_aside: bool,
     /// What holds on a link of a plain network.
     latency: Arc<Sampler>,
     loss: Chance,
@@ -110,6 +114,8 @@ impl Network {
             is_plain: laws.are_plain(),
             is_calm: laws.are_plain(),
             is_certain: laws.are_certain(),
+            may_duplicate: laws.duplicates,
+            may_go_aside: laws.has_queues,
             latency: laws.base.latency.clone(),
             loss: laws.base.loss,
             laws,
@@ -159,7 +165,7 @@ impl Network {
     /// Whether the network makes a second copy of a message.
     #[inline(always)]
     pub(crate) fn duplicates(&self, at: Address) -> bool {
-        !self.is_calm && self.duplicates_amid_rules(at)
+        self.may_duplicate && self.duplicates_amid_rules(at)
     }
 
     #[inline(never)]
@@ -192,7 +198,7 @@ impl Network {
         if self.is_cut(at.from(), at.to()) {
             return Fate::Cut;
         }
-        if self.goes_aside(at) {
+        if self.may_go_aside && self.goes_aside(at) {
             return Fate::Undecided;
         }
         self.over_link(now, at, drawn)
@@ -201,14 +207,14 @@ impl Network {
     /// What becomes of a copy between two nodes when it leaves, once it has been sent.
     #[inline(always)]
     fn over_link(&mut self, now: SimTime, at: Address, drawn: Drawn) -> Fate {
-        let &laws::LinkLaw { burst, loss, order, corrupt, .. } = self.laws.of(at);
+        let law = self.laws.of(at);
+        let &laws::LinkLaw { burst, loss, order, corrupt, .. } = law;
+        let latency = self.weather.latency(at).unwrap_or(&law.latency).draw(drawn.delay);
         let line = Line::between(at);
         let bursts = self.burst_loses(burst, at, at, line);
         if loss.hits(drawn.loss) || self.lost_by_fault(at) || bursts {
             return Fate::Lost;
         }
-        let latency =
-            self.weather.latency(at).unwrap_or_else(|| &self.laws.of(at).latency).draw(drawn.delay);
         let arrival = self.in_order(order, line, now.after(Span(latency)));
         if self.corrupts(corrupt, at) || self.corrupted_by_fault(at) {
             return Fate::Spoils(arrival);
@@ -319,6 +325,9 @@ impl Network {
     fn weather_changes(&mut self) {
         self.is_faulty = !self.weather.is_calm();
         self.is_calm = self.is_plain && !self.is_faulty;
+        self.may_duplicate = self.laws.duplicates || self.weather.duplicates_any();
+        self.may_go_aside =
+            self.laws.has_queues || self.weather.delays_any() || !self.wires.is_empty();
         self.find_detours();
     }
 

@@ -46,8 +46,13 @@ impl Scope {
         self.ends.is_empty() && self.kinds.is_none()
     }
 
-    #[inline(never)]
+    #[inline(always)]
     fn holds(&self, at: Address) -> bool {
+        self.is_all() || self.selects(at)
+    }
+
+    #[inline(never)]
+    fn selects(&self, at: Address) -> bool {
         self.holds_link(at.from(), at.to())
             && self.kinds.as_ref().is_none_or(|kinds| kinds[at.kind()])
     }
@@ -91,6 +96,15 @@ pub(super) struct Weather {
 impl Weather {
     pub(super) fn is_calm(&self) -> bool {
         self.cuts.is_empty() && self.windows == 0 && self.cut_edges.is_empty()
+    }
+
+    pub(super) fn duplicates_any(&self) -> bool {
+        !self.duplicate.is_empty()
+    }
+
+    /// Whether a fault makes any message wait before it leaves.
+    pub(super) fn delays_any(&self) -> bool {
+        !self.clogs.is_empty() || !self.bandwidth.is_empty()
     }
 
     pub(super) fn begin(
