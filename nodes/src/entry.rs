@@ -23,7 +23,7 @@ use crate::workload::{AVAILABLE, VALID_HISTORY};
 /// The protocol `maelstrom`. Its servers run the [current](crate::Program::current) program.
 pub static ENTRY: Entry = Entry { run, twins, stage, ..ENGINE };
 
-const ENGINE: Entry = Entry { twins, ..Entry::of::<Node>() };
+const ENGINE: Entry = Entry { twins, ..Entry::shared::<Node>() };
 
 /// Adds the partitions, the recovery period and the final reads to a plan, and creates its session.
 fn prepare(plan: &Plan, seed: u64, is_real_time: bool) -> (Plan, Rc<Session>) {

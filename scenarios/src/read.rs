@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use rehearsal_sim::parse::{ParseError, Segment, parse};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
@@ -141,12 +142,18 @@ impl<'a> Desk<'a> {
 /// Deserializes a value. Use this throughout the crate: every other deserializer type compiles
 /// another copy of the derived code.
 pub(crate) fn deserialize<T: DeserializeOwned>(value: &Value) -> Result<T, Complaint> {
-    serde_path_to_error::deserialize(value).map_err(Complaint::from)
+    parse(value).map_err(Complaint::from)
 }
 
-impl From<serde_path_to_error::Error<serde_json::Error>> for Complaint {
-    fn from(error: serde_path_to_error::Error<serde_json::Error>) -> Complaint {
-        Complaint { path: steps(error.path()), message: error.inner().to_string() }
+impl From<ParseError> for Complaint {
+    fn from(error: ParseError) -> Complaint {
+        let step = |segment| match segment {
+            Segment::Index(index) => Some(Step::Index(index)),
+            Segment::Key(key) => Some(Step::Key(key)),
+            _ => None,
+        };
+        let path = Path(error.path.into_iter().filter_map(step).collect());
+        Complaint { path, message: error.message }
     }
 }
 
@@ -176,17 +183,4 @@ fn remove(value: &mut Value, mut path: Path) -> Option<Path> {
         }
         path = parent;
     }
-}
-
-fn steps(path: &serde_path_to_error::Path) -> Path {
-    use serde_path_to_error::Segment;
-    let mut steps = Vec::new();
-    for segment in path {
-        match segment {
-            Segment::Seq { index } => steps.push(Step::Index(*index)),
-            Segment::Map { key } => steps.push(Step::Key(key.clone())),
-            Segment::Enum { .. } | Segment::Unknown => {}
-        }
-    }
-    Path(steps)
 }

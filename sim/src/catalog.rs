@@ -11,6 +11,7 @@ use crate::authoring::Checks;
 use crate::bug::{BugInfo, PlantedBug};
 use crate::divergence::Divergence;
 use crate::extension;
+use crate::parse::ParseError;
 use crate::plan::{ErasedConfig, Plan, Watch};
 pub use crate::protocol::RoleInfo;
 use crate::protocol::{Config, Kinds, Probe, Protocol, Remark, Role};
@@ -18,7 +19,7 @@ use crate::random::Stream;
 use crate::record::Record;
 use crate::script::Stage;
 use crate::service::{Operation, Service};
-use crate::simulation;
+use crate::simulation::{self, Build, Dedicated, Shared};
 use crate::time::Span;
 
 /// A type-erased protocol, created by [`Entry::of`]. The command line, the scenario loader and
@@ -159,6 +160,17 @@ impl Entry {
     /// This instantiates the engine for the protocol. Keep the result in a `static`: a `const` is
     /// compiled again in every crate that uses it.
     pub const fn of<P: Protocol>() -> Entry {
+        Entry::with_engine::<P, Dedicated<P>>()
+    }
+
+    /// Like [`Entry::of`], but runs the protocol on a copy of the engine that is already compiled. Runs
+    /// give the same results, and pay for boxing each message, timer and event. Use it for a catalog
+    /// of many protocols.
+    pub const fn shared<P: Protocol>() -> Entry {
+        Entry::with_engine::<P, Shared<P>>()
+    }
+
+    const fn with_engine<P: Protocol, B: Build>() -> Entry {
         Entry {
             name: P::NAME,
             summary: P::SUMMARY,
@@ -181,9 +193,9 @@ impl Entry {
             review_cluster: review_cluster::<P::Config>,
             review_beside: review_beside::<P::Config>,
             vary: vary::<P::Config>,
-            run: simulation::run::<P>,
-            twins: simulation::twins::<P>,
-            stage: simulation::script::stage::<P>,
+            run: simulation::run::<B>,
+            twins: simulation::twins::<B>,
+            stage: simulation::script::stage::<B>,
         }
     }
 }
@@ -266,11 +278,12 @@ fn configure<C: Config>(table: &Value) -> Result<ErasedConfig, ConfigError> {
 
 /// Deserializes a protocol's table.
 pub(crate) fn parse<T: DeserializeOwned>(table: &Value) -> Result<T, ConfigError> {
-    serde_path_to_error::deserialize(table).map_err(|error| {
-        let path = error.path().to_string();
-        let path = if path == "." { String::new() } else { path };
-        ConfigError { path, message: error.inner().to_string() }
-    })
+    crate::parse::parse(table).map_err(config_error)
+}
+
+#[inline(never)]
+fn config_error(error: ParseError) -> ConfigError {
+    ConfigError { path: error.dotted_path(), message: error.message }
 }
 
 /// Opens a configuration that this protocol's entry made.

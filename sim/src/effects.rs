@@ -4,6 +4,8 @@
 //! until all earlier writes are durable, and a crash discards them. Use `send_synced` to
 //! acknowledge a write: `send` would acknowledge it before it is durable.
 
+use std::fmt::Debug;
+use std::hash::Hash;
 use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
 
@@ -11,21 +13,38 @@ use crate::bug::{BugSet, PlantedBug};
 use crate::extension::{AnyExtension, ConfigExtension};
 use crate::history::CallId;
 use crate::law::Sampler;
-use crate::protocol::{NodeId, Protocol, ReplyOf};
+use crate::protocol::{Event, Kinds, Message, NodeId, Protocol, ReplyOf};
 use crate::random::Stream;
 use crate::service::Outcome;
 use crate::time::{LocalTime, Span, SpanRange};
 
+/// The types of the values in effects: a protocol's own, or their boxed forms.
+pub(crate) trait Payloads: 'static {
+    type Message: Message;
+    type Timer: Clone + Ord + Hash + Debug + Kinds + 'static;
+    type Record: Clone + Debug + 'static;
+    type Event: Event;
+    type Reply: Debug + 'static;
+}
+
+impl<P: Protocol> Payloads for P {
+    type Message = P::Message;
+    type Timer = P::Timer;
+    type Record = P::Record;
+    type Event = P::Event;
+    type Reply = ReplyOf<P>;
+}
+
 /// One effect of a step, in the order of the calls.
 #[derive(Debug)]
-pub(crate) enum Effect<P: Protocol> {
+pub(crate) enum Effect<P: Payloads> {
     Send {
         to: NodeId,
         body: P::Message,
     },
     Reply {
         call: CallId,
-        outcome: Outcome<ReplyOf<P>>,
+        outcome: Outcome<P::Reply>,
     },
     Connect(NodeId),
     Close(NodeId),
@@ -65,6 +84,56 @@ pub(crate) enum Effect<P: Protocol> {
     Exit(&'static str),
     /// Carried out already.
     Done,
+}
+
+impl<P: Payloads> Effect<P> {
+    /// Converts the effect's payload.
+    #[inline]
+    pub(crate) fn map<Q: Payloads>(
+        self,
+        message: impl FnOnce(P::Message) -> Q::Message,
+        timer: impl FnOnce(P::Timer) -> Q::Timer,
+        record: impl Fn(P::Record) -> Q::Record,
+        event: impl FnOnce(P::Event) -> Q::Event,
+        reply: impl FnOnce(P::Reply) -> Q::Reply,
+    ) -> Effect<Q> {
+        match self {
+            Effect::Send { to, body } => Effect::Send { to, body: message(body) },
+            Effect::Reply { call, outcome } => {
+                Effect::Reply { call, outcome: map_reply(outcome, reply) }
+            }
+            Effect::Note(one) => Effect::Note(event(one)),
+            Effect::Arm { timer: one, after } => Effect::Arm { timer: timer(one), after },
+            Effect::Disarm(one) => Effect::Disarm(timer(one)),
+            Effect::Append(one) => Effect::Append(record(one)),
+            Effect::Rewrite(old) => {
+                let mut new = Vec::new();
+                for one in old {
+                    new.push(record(one));
+                }
+                Effect::Rewrite(new)
+            }
+            Effect::Connect(peer) => Effect::Connect(peer),
+            Effect::Close(peer) => Effect::Close(peer),
+            Effect::Work(span) => Effect::Work(span),
+            Effect::Truncate { keep } => Effect::Truncate { keep },
+            Effect::Count { name, by } => Effect::Count { name, by },
+            Effect::Gauge { name, value } => Effect::Gauge { name, value },
+            Effect::Level { name, value } => Effect::Level { name, value },
+            Effect::Share { of, name, by } => Effect::Share { of, name, by },
+            Effect::Tell { of, told } => Effect::Tell { of, told },
+            Effect::Exit(reason) => Effect::Exit(reason),
+            Effect::Done => Effect::Done,
+        }
+    }
+}
+
+pub(crate) fn map_reply<A, B>(outcome: Outcome<A>, convert: impl FnOnce(A) -> B) -> Outcome<B> {
+    match outcome {
+        Outcome::Ok(reply) => Outcome::Ok(convert(reply)),
+        Outcome::Failed => Outcome::Failed,
+        Outcome::Unknown => Outcome::Unknown,
+    }
 }
 
 /// What is told of something that is no node.
@@ -113,7 +182,7 @@ pub(crate) enum Told {
 
 /// An effect, and whether it waits for the disk.
 #[derive(Debug)]
-pub(crate) struct Recorded<P: Protocol> {
+pub(crate) struct Recorded<P: Payloads> {
     pub(crate) effect: Effect<P>,
     pub(crate) held: bool,
 }

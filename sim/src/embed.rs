@@ -167,31 +167,9 @@ where
     P: Protocol<Message: Wraps<I::Message>, Timer: Wraps<I::Timer>, Event: From<I::Event>>,
     P::Record: From<I::Record>,
 {
-    Some(match effect {
-        Effect::Send { to, body } => Effect::Send { to, body: Wraps::wrap(body) },
-        Effect::Reply { call, outcome } => {
-            let outcome = match outcome {
-                Outcome::Ok(reply) => Outcome::Ok(to_reply(reply)?),
-                Outcome::Failed => Outcome::Failed,
-                Outcome::Unknown => Outcome::Unknown,
-            };
-            Effect::Reply { call, outcome }
-        }
-        Effect::Connect(peer) => Effect::Connect(peer),
-        Effect::Close(peer) => Effect::Close(peer),
-        Effect::Work(span) => Effect::Work(span),
-        Effect::Note(event) => Effect::Note(event.into()),
-        Effect::Arm { timer, after } => Effect::Arm { timer: Wraps::wrap(timer), after },
-        Effect::Disarm(timer) => Effect::Disarm(Wraps::wrap(timer)),
-        Effect::Append(record) => Effect::Append(record.into()),
-        Effect::Truncate { keep } => Effect::Truncate { keep },
-        Effect::Rewrite(records) => Effect::Rewrite(records.into_iter().map(Into::into).collect()),
-        Effect::Count { name, by } => Effect::Count { name, by },
-        Effect::Gauge { name, value } => Effect::Gauge { name, value },
-        Effect::Level { name, value } => Effect::Level { name, value },
-        Effect::Share { of, name, by } => Effect::Share { of, name, by },
-        Effect::Tell { of, told } => Effect::Tell { of, told },
-        Effect::Exit(reason) => Effect::Exit(reason),
-        Effect::Done => Effect::Done,
-    })
+    if let Effect::Reply { call, outcome: Outcome::Ok(reply) } = effect {
+        return Some(Effect::Reply { call, outcome: Outcome::Ok(to_reply(reply)?) });
+    }
+    let reply = |_| unreachable!("successful replies are converted above");
+    Some(effect.map::<P>(Wraps::wrap, Wraps::wrap, Into::into, Into::into, reply))
 }

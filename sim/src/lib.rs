@@ -16,6 +16,8 @@ pub mod law;
 pub mod metrics;
 #[doc(hidden)]
 pub mod observe;
+#[doc(hidden)]
+pub mod parse;
 pub mod plan;
 pub mod prefetch;
 pub mod protocol;

@@ -15,7 +15,7 @@ use crate::ping::{Echo, EchoService, Role};
 pub const PROPERTY: &str = "silence";
 
 /// The canary alone. A static, so that its engine is compiled here and nowhere else.
-pub static CATALOG: [Entry; 1] = [Entry::of::<Canary>()];
+pub static CATALOG: [Entry; 1] = [Entry::shared::<Canary>()];
 
 /// Answers every call, and sings while it is broken.
 #[derive(Debug)]

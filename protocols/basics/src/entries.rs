@@ -3,14 +3,14 @@
 use rehearsal_sim::catalog::Entry;
 
 /// The `ping` protocol.
-pub static PING: Entry = Entry::of::<crate::ping::Ping>();
+pub static PING: Entry = Entry::shared::<crate::ping::Ping>();
 /// The `clock-sync` protocol.
-pub static CLOCK_SYNC: Entry = Entry::of::<crate::clock_sync::ClockSync>();
+pub static CLOCK_SYNC: Entry = Entry::shared::<crate::clock_sync::ClockSync>();
 /// The `transfer` protocol.
-pub static TRANSFER: Entry = Entry::of::<crate::transfer::Transfer>();
+pub static TRANSFER: Entry = Entry::shared::<crate::transfer::Transfer>();
 /// The `rpc` protocol.
-pub static RPC: Entry = Entry::of::<crate::lessons::rpc::Rpc>();
+pub static RPC: Entry = Entry::shared::<crate::lessons::rpc::Rpc>();
 /// The `clocks` protocol.
-pub static CLOCKS: Entry = Entry::of::<crate::lessons::clocks::Clocks>();
+pub static CLOCKS: Entry = Entry::shared::<crate::lessons::clocks::Clocks>();
 /// The `heartbeat` protocol.
-pub static HEARTBEAT: Entry = Entry::of::<crate::lessons::heartbeat::Heartbeat>();
+pub static HEARTBEAT: Entry = Entry::shared::<crate::lessons::heartbeat::Heartbeat>();

@@ -7,12 +7,15 @@ use rehearsal_sim::catalog::Entry;
 /// The `raft` protocol.
 pub static RAFT: Entry = Entry::explorable::<crate::raft::Raft<KeyValue>>();
 /// The `raft-log` protocol.
-pub static RAFT_LOG: Entry = Entry::of::<crate::raft::Raft<AppendLog>>();
+pub static RAFT_LOG: Entry = Entry::shared::<crate::raft::Raft<AppendLog>>();
 /// The `multi-paxos` protocol.
-pub static MULTI_PAXOS: Entry = Entry::explorable::<crate::multi_paxos::MultiPaxos<KeyValue>>();
+pub static MULTI_PAXOS: Entry = Entry::shared::<crate::multi_paxos::MultiPaxos<KeyValue>>()
+    .with_explorer::<crate::multi_paxos::MultiPaxos<KeyValue>>();
 /// The `multi-paxos-log` protocol.
-pub static MULTI_PAXOS_LOG: Entry = Entry::of::<crate::multi_paxos::MultiPaxos<AppendLog>>();
+pub static MULTI_PAXOS_LOG: Entry = Entry::shared::<crate::multi_paxos::MultiPaxos<AppendLog>>();
 /// The `paxos` protocol.
-pub static PAXOS: Entry = Entry::explorable::<crate::paxos::Paxos>();
+pub static PAXOS: Entry =
+    Entry::shared::<crate::paxos::Paxos>().with_explorer::<crate::paxos::Paxos>();
 /// The `naive-broadcast` protocol.
-pub static NAIVE_BROADCAST: Entry = Entry::explorable::<crate::naive_broadcast::NaiveBroadcast>();
+pub static NAIVE_BROADCAST: Entry = Entry::shared::<crate::naive_broadcast::NaiveBroadcast>()
+    .with_explorer::<crate::naive_broadcast::NaiveBroadcast>();

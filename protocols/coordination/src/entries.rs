@@ -3,18 +3,18 @@
 use rehearsal_sim::catalog::Entry;
 
 /// The `lock` protocol.
-pub static LOCK: Entry = Entry::of::<crate::lock::Lock>();
+pub static LOCK: Entry = Entry::shared::<crate::lock::Lock>();
 /// The `bank` protocol.
-pub static BANK: Entry = Entry::of::<crate::bank::Bank>();
+pub static BANK: Entry = Entry::shared::<crate::bank::Bank>();
 /// The `controller` protocol.
-pub static CONTROLLER: Entry = Entry::of::<crate::controller::Controller>();
+pub static CONTROLLER: Entry = Entry::shared::<crate::controller::Controller>();
 /// The `transactions` protocol.
-pub static TRANSACTIONS: Entry = Entry::of::<crate::transactions::Transactions>();
+pub static TRANSACTIONS: Entry = Entry::shared::<crate::transactions::Transactions>();
 /// The `zookeeper` protocol.
-pub static ZOOKEEPER: Entry = Entry::of::<crate::zookeeper::ZooKeeper>();
+pub static ZOOKEEPER: Entry = Entry::shared::<crate::zookeeper::ZooKeeper>();
 /// The `consul` protocol.
-pub static CONSUL: Entry = Entry::of::<crate::consul::Consul>();
+pub static CONSUL: Entry = Entry::shared::<crate::consul::Consul>();
 /// The `akka` protocol.
-pub static AKKA: Entry = Entry::of::<crate::akka::Akka>();
+pub static AKKA: Entry = Entry::shared::<crate::akka::Akka>();
 /// The `gossip` protocol.
-pub static GOSSIP: Entry = Entry::of::<crate::gossip::Gossip>();
+pub static GOSSIP: Entry = Entry::shared::<crate::gossip::Gossip>();

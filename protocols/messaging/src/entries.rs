@@ -3,9 +3,9 @@
 use rehearsal_sim::catalog::Entry;
 
 /// The `work-queue` protocol.
-pub static WORK_QUEUE: Entry = Entry::of::<crate::work_queue::WorkQueue>();
+pub static WORK_QUEUE: Entry = Entry::shared::<crate::work_queue::WorkQueue>();
 
 /// The `kafka` protocol.
-pub static KAFKA: Entry = Entry::of::<crate::kafka::Kafka>();
+pub static KAFKA: Entry = Entry::shared::<crate::kafka::Kafka>();
 /// The `message-queue` protocol.
-pub static MESSAGE_QUEUE: Entry = Entry::of::<crate::message_queue::MessageQueue>();
+pub static MESSAGE_QUEUE: Entry = Entry::shared::<crate::message_queue::MessageQueue>();

@@ -3,4 +3,4 @@
 use rehearsal_sim::catalog::Entry;
 
 /// The `pipeline` protocol.
-pub static PIPELINE: Entry = Entry::of::<crate::pipeline::Pipeline>();
+pub static PIPELINE: Entry = Entry::shared::<crate::pipeline::Pipeline>();

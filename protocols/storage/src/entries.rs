@@ -3,16 +3,16 @@
 use rehearsal_sim::catalog::Entry;
 
 /// The `primary-backup` protocol.
-pub static PRIMARY_BACKUP: Entry = Entry::of::<crate::primary_backup::PrimaryBackup>();
+pub static PRIMARY_BACKUP: Entry = Entry::shared::<crate::primary_backup::PrimaryBackup>();
 /// The `shared-set` protocol.
-pub static SHARED_SET: Entry = Entry::of::<crate::shared_set::SharedSet>();
+pub static SHARED_SET: Entry = Entry::shared::<crate::shared_set::SharedSet>();
 /// The `counter` protocol.
-pub static COUNTER: Entry = Entry::of::<crate::counter::Counter>();
+pub static COUNTER: Entry = Entry::shared::<crate::counter::Counter>();
 /// The `disaster-recovery` protocol.
-pub static DISASTER_RECOVERY: Entry = Entry::of::<crate::disaster_recovery::DisasterRecovery>();
+pub static DISASTER_RECOVERY: Entry = Entry::shared::<crate::disaster_recovery::DisasterRecovery>();
 /// The `hadoop` protocol.
-pub static HADOOP: Entry = Entry::of::<crate::hadoop::Hadoop>();
+pub static HADOOP: Entry = Entry::shared::<crate::hadoop::Hadoop>();
 /// The `cassandra` protocol.
-pub static CASSANDRA: Entry = Entry::of::<crate::cassandra::Cassandra>();
+pub static CASSANDRA: Entry = Entry::shared::<crate::cassandra::Cassandra>();
 /// The `dht` protocol.
-pub static DHT: Entry = Entry::of::<crate::dht::Dht>();
+pub static DHT: Entry = Entry::shared::<crate::dht::Dht>();

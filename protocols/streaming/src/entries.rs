@@ -3,6 +3,6 @@
 use rehearsal_sim::catalog::Entry;
 
 /// The `dataflow` protocol.
-pub static DATAFLOW: Entry = Entry::of::<crate::dataflow::Dataflow>();
+pub static DATAFLOW: Entry = Entry::shared::<crate::dataflow::Dataflow>();
 /// The `chandy-lamport` protocol.
-pub static CHANDY_LAMPORT: Entry = Entry::of::<crate::chandy_lamport::ChandyLamport>();
+pub static CHANDY_LAMPORT: Entry = Entry::shared::<crate::chandy_lamport::ChandyLamport>();

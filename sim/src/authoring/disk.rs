@@ -1,6 +1,6 @@
 //! Reading the disk at boot.
 
-use crate::effects::{Effect, Effects, Recorded};
+use crate::effects::{Effect, Effects, Payloads, Recorded};
 use crate::protocol::{Protocol, Survivor};
 
 const CORRUPT: &str = "recovery found a corrupt durable record";
@@ -21,7 +21,7 @@ pub fn recover<P: Protocol>(
 }
 
 /// Keeps only the exit of a boot in which [`recover`] failed.
-pub(crate) fn discard_failed_boot<P: Protocol>(effects: &mut Vec<Recorded<P>>) {
+pub(crate) fn discard_failed_boot<P: Payloads>(effects: &mut Vec<Recorded<P>>) {
     if let Some(exit) = effects.iter().position(|one| matches!(one.effect, Effect::Exit(CORRUPT))) {
         effects.swap(0, exit);
         effects.truncate(1);

@@ -1,26 +1,28 @@
 //! Calls of applications: how they reach a client node, and how they end.
 
 use super::event::Due;
+use super::host::{Host as _, Input, State};
 use super::processor::Processor;
 use super::queue::EventQueue;
 use super::workload::Wish;
 use super::world::Tag;
 use super::{Event, Simulation};
 use crate::history::CallId;
-use crate::protocol::{Input, NodeId, OperationOf, Protocol, ReplyOf};
+use crate::protocol::NodeId;
 use crate::record::{RowKind, ViolationKind};
-use crate::service::{Operation as _, Outcome, Service};
+use crate::service::Outcome;
 use crate::simulation::ledger::Status;
 use crate::time::Span;
 
-impl<P: Protocol> Simulation<'_, P> {
+impl<P: State> Simulation<'_, P> {
     /// An application calls an operation on a client node.
     pub(super) fn call(&mut self, client: NodeId, user: Option<u32>, what: Wish) {
         let now = self.world.now;
         let call = self.world.ledger.call(now, client, user);
         let number = self.world.laws.clients[client.index()];
-        let operation: OperationOf<P> = self.book.compose(call, number, now, what);
-        self.world.digest(Tag::Call, u64::from(client.0), call.0, operation.kind() as u64);
+        let operation = self.host.begin_call(call, number, now, what);
+        let kind = P::operation_kind(&operation);
+        self.world.digest(Tag::Call, u64::from(client.0), call.0, kind as u64);
         self.world.digest.word(what.key);
         self.world.digest.word(what.draw);
         what.size.iter().for_each(|size| self.world.digest.word(*size));
@@ -38,7 +40,7 @@ impl<P: Protocol> Simulation<'_, P> {
 
     /// A node ends a call. Only the node it was made on can: any other would answer through a wire
     /// that takes no time and never fails.
-    pub(super) fn reply(&mut self, node: NodeId, call: CallId, outcome: Outcome<ReplyOf<P>>) {
+    pub(super) fn reply(&mut self, node: NodeId, call: CallId, outcome: Outcome<P::Reply>) {
         match self.world.ledger.client_of(call) {
             Some(client) if client == node => self.end_call(node, call, outcome),
             client => {
@@ -52,7 +54,7 @@ impl<P: Protocol> Simulation<'_, P> {
         }
     }
 
-    pub(super) fn end_call(&mut self, node: NodeId, call: CallId, outcome: Outcome<ReplyOf<P>>) {
+    pub(super) fn end_call(&mut self, node: NodeId, call: CallId, outcome: Outcome<P::Reply>) {
         let status = match &outcome {
             Outcome::Ok(_) => Status::Ok,
             Outcome::Failed => Status::Failed,
@@ -61,15 +63,12 @@ impl<P: Protocol> Simulation<'_, P> {
         let now = self.world.now;
         let Some((client, user)) = self.world.ledger.end(now, call, status) else { return };
         self.world.digest(Tag::Reply, u64::from(node.0), call.0, status as u64);
-        if let Outcome::Ok(reply) = &outcome {
-            P::Service::digest(reply, &mut self.world.digest);
-        }
         self.world.trace(RowKind::Reply, Some(node), || match &outcome {
             Outcome::Ok(reply) => format!("call {} ends: {reply:?}", call.0),
             Outcome::Failed => format!("call {} failed, without effect", call.0),
             Outcome::Unknown => format!("call {} ends, and nobody knows how", call.0),
         });
-        self.book.end(call, now, outcome);
+        self.host.end_call(&mut self.world, call, outcome);
         if let (Some(user), Some(workload)) = (user, &mut self.world.workload) {
             let mut wait = workload.think(user);
             self.world.causes(|causes| causes.user_hears(user));

@@ -1,33 +1,76 @@
-//! Evaluates a protocol's closure invariants.
+//! Evaluates a protocol's invariants.
 
-use super::Simulation;
+use super::bit;
 use super::world::World;
-use crate::authoring::ClusterState;
 use crate::catalog::PropertyInfo;
-use crate::invariant::Note;
-use crate::protocol::{NodeId, Protocol};
+use crate::invariant::{Cluster, Invariant, Monitor, Note};
+use crate::protocol::{Kinds, NodeId};
 use crate::record::ViolationKind;
 
-impl<P: Protocol> Simulation<'_, P> {
-    /// Checks an event of a node or, without one, the cluster's state after the node's step.
-    #[inline(always)]
-    pub(super) fn run_checks(&mut self, node: NodeId, event: Option<&Note<'_, P::Event>>) {
-        if const { P::CHECKS.is_some() } && (event.is_some() || self.checks.reads_states()) {
-            let cluster = ClusterState {
-                roles: &self.roles,
-                config: self.versions.common.config,
-                state: &|id| self.nodes[id.index()].state.as_ref(),
-            };
-            for (property, message) in self.checks.evaluate(event, &cluster) {
-                report(&mut self.world, node, property, message);
-            }
-            self.checks.take_counted().for_each(|metric| self.world.count(metric, 1));
+/// An observer of one run, with the property it judges.
+pub(super) struct Watcher<E: 'static> {
+    pub(super) invariant: &'static Invariant<E>,
+    pub(super) monitor: Box<dyn Monitor<E>>,
+    /// The [`bit`] of each kind of event that it reads.
+    pub(super) kinds: u64,
+    /// The same of those after which that may be different.
+    pub(super) wakes_with: u64,
+    /// The number of events that it has read.
+    pub(super) events: u64,
+}
+
+impl<E: Kinds> Watcher<E> {
+    pub(super) fn new(invariant: &'static Invariant<E>, cluster: &Cluster) -> Watcher<E> {
+        let monitor = (invariant.new)(cluster);
+        let mut watcher = Watcher { invariant, monitor, kinds: 0, wakes_with: 0, events: 0 };
+        watcher.wakes_with = watcher.bits(watcher.monitor.wakes_with());
+        watcher.asks_again();
+        watcher
+    }
+
+    /// Asks the observer which kinds of events it reads from now on.
+    pub(super) fn asks_again(&mut self) {
+        self.kinds = match self.monitor.kinds() {
+            [] => u64::MAX,
+            names => self.bits(names) | self.wakes_with,
+        };
+    }
+
+    fn bits(&self, names: &[&str]) -> u64 {
+        let bit_of = |name: &&str| {
+            let kind = E::KINDS.iter().position(|kind| kind == name);
+            let name_of = self.invariant.name;
+            bit(kind.unwrap_or_else(|| {
+                panic!("{name_of} subscribes to {name}, which is not an event kind")
+            }))
+        };
+        names.iter().map(bit_of).fold(0, |all, bit| all | bit)
+    }
+}
+
+/// Passes an event to the monitors that subscribe to its kind.
+#[inline]
+pub(super) fn monitor<E: Kinds>(
+    watchers: &mut [Watcher<E>],
+    world: &mut World,
+    note: &Note<'_, E>,
+) {
+    let bit = bit(note.event.kind());
+    for watcher in watchers.iter_mut().filter(|watcher| watcher.kinds & bit != 0) {
+        watcher.events += 1;
+        if let Err(breach) = watcher.monitor.read(note) {
+            let (name, citation) = (watcher.invariant.name, watcher.invariant.citation);
+            world.violate(name, ViolationKind::Safety, &breach.nodes, breach.message, citation);
+            world.stopped = true;
+        }
+        if watcher.wakes_with & bit != 0 {
+            watcher.asks_again();
         }
     }
 }
 
 /// Ends the run with a violation that involves `node` and the nodes in the message.
-fn report(world: &mut World, node: NodeId, property: PropertyInfo, mut message: String) {
+pub(super) fn report(world: &mut World, node: NodeId, property: PropertyInfo, mut message: String) {
     let mut nodes = vec![node];
     for (id, name) in (0..).map(NodeId).zip(world.laws.names.iter()) {
         let debug = format!("{id:?}");

@@ -16,6 +16,13 @@ pub(crate) struct DenseMap<K, V> {
 
 const END: usize = usize::MAX;
 
+/// A fast hash for keys that no adversary chooses.
+pub(super) fn hash_of(key: &impl Hash) -> u64 {
+    let mut hasher = Multiply(0);
+    key.hash(&mut hasher);
+    hasher.finish()
+}
+
 impl<K, V> Default for DenseMap<K, V> {
     fn default() -> Self {
         DenseMap { entries: Vec::new(), next: Vec::new(), buckets: Vec::new() }
@@ -25,9 +32,7 @@ impl<K, V> Default for DenseMap<K, V> {
 impl<K: Eq + Hash, V> DenseMap<K, V> {
     #[allow(clippy::cast_possible_truncation, reason = "any bits of the hash will do")]
     fn bucket(&self, key: &K) -> usize {
-        let mut hasher = Multiply(0);
-        key.hash(&mut hasher);
-        hasher.finish() as usize & self.buckets.len().wrapping_sub(1)
+        hash_of(key) as usize & self.buckets.len().wrapping_sub(1)
     }
 
     fn find(&self, key: &K) -> Option<usize> {

@@ -7,44 +7,49 @@
 use super::clock::Clocks;
 use super::disk::Store;
 use super::event::Due;
+use super::host::{Checker, State};
 use super::network::Address;
+use super::observed::Recorder;
 use super::processor::Cores;
 use super::queue::Handle;
 use super::workload::Wish;
 use super::world::World;
 use super::{Faults, Occasion, Simulation};
 use crate::assessment::Assessment;
-use crate::bug::BugSet;
-use crate::check::Verdict;
-use crate::history::ToldHistory;
-use crate::invariant::Evidence;
 use crate::law::Sampler;
-use crate::plan::{Plan, Watch};
-use crate::protocol::{ConnectionEvent, NodeId, Protocol, Standing};
+use crate::plan::Plan;
+use crate::protocol::{ConnectionEvent, NodeId, Standing};
 use crate::time::{SimTime, Span};
 use crate::view::View;
 use std::sync::Arc;
 
 /// What happens, as far as it can be told without the protocol's types.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Happening {
+pub(crate) struct Happening {
     pub(super) at: SimTime,
     pub(super) what: &'static str,
     pub(super) node: Option<NodeId>,
 }
 
 /// One run, whatever the protocol. The only one that there is is [`Simulation`].
-pub(super) trait Engine<'a> {
+pub(crate) trait Engine<'a> {
     fn plan(&self) -> &'a Plan;
     fn world(&self) -> &World;
     fn world_mut(&mut self) -> &mut World;
     fn node(&self, id: NodeId) -> &dyn Actor;
     fn node_mut(&mut self, id: NodeId) -> &mut dyn Actor;
+    fn checker(&self) -> &dyn Checker;
+    fn checker_mut(&mut self) -> &mut dyn Checker;
+    /// Makes the run wait for commands: nothing is scheduled, and there are no clock errors or
+    /// processing delays.
+    fn stop_time(&mut self);
+    /// Summarizes each step instead of tracing it.
+    fn record_steps(&mut self, recorder: Recorder);
 
     fn schedule(&mut self, at: SimTime, due: Due) -> Handle;
     fn cancel(&mut self, handle: Handle);
     /// Runs to the end of the plan, or to the first violation.
-    fn run(&mut self, watch: &Watch);
+    fn run(&mut self);
     /// Lets the next event happen, which is noted before; `false` when there is none.
     fn advance_seen(
         &mut self,
@@ -115,20 +120,8 @@ pub(super) trait Engine<'a> {
     fn panicked_inside(&mut self) -> Option<(NodeId, Occasion)>;
     /// The sentence of the protocol about a quorum that is missing.
     fn missing_quorum(&self) -> Option<String>;
-    /// For how long operations may wait by the rules of the protocol.
-    fn longest_wait(&self) -> Span;
-    /// The monitored invariants, and how much each has examined.
-    fn invariant_evidence(&self) -> Vec<(&'static str, Evidence)>;
     /// Lets the protocol qualify the verdict.
     fn assess(&mut self, run: &mut Assessment);
-    /// The planted bugs of all nodes.
-    fn bugs(&self) -> BugSet;
-    /// The verdict over the history, if it was kept.
-    fn judge_history(&self, watch: &Watch) -> Option<Verdict>;
-    /// Whether all successful operations are writes whose replies reveal no state.
-    fn has_only_blind_writes(&self) -> bool;
-    /// The history for others, if it was kept.
-    fn tell_history(&self) -> Option<ToldHistory>;
     /// The scheduled arrivals of messages, with their addresses and send times.
     fn under_way(&self) -> Vec<(Handle, Address, SimTime)>;
     /// What is left of a run whose books are closed.
@@ -136,7 +129,7 @@ pub(super) trait Engine<'a> {
 }
 
 /// One node, whatever the protocol. The only one that there is is [`Node`](super::Node).
-pub(super) trait Actor {
+pub(crate) trait Actor {
     fn is_up(&self) -> bool;
     /// Whether its process is on its way up.
     fn is_starting(&self) -> bool;
@@ -173,7 +166,7 @@ pub(super) trait Actor {
     fn close(&mut self, name: &str, now: SimTime);
 }
 
-impl<'a, P: Protocol> Simulation<'a, P> {
+impl<'a, P: State> Simulation<'a, P> {
     /// This run without its types.
     #[inline]
     pub(super) fn engine(&mut self) -> &mut (dyn Engine<'a> + '_) {
@@ -192,6 +185,13 @@ impl<'a> dyn Engine<'a> + '_ {
 
     pub(super) fn faults_mut(&mut self) -> &mut Faults {
         &mut self.world_mut().faults
+    }
+
+    /// How long an operation may be pending without being stalled.
+    pub(super) fn longest_wait(&self) -> Span {
+        let wait = self.checker().longest_wait();
+        let backoff = self.plan().settings().connections.max_retransmit_timeout;
+        if self.world().transport.is_some() { Span(wait.0.saturating_add(backoff.0)) } else { wait }
     }
 
     /// Gives disks the room that the plan gives them.

@@ -1,14 +1,15 @@
 //! What can come next.
 
+use super::host::State;
 use super::network::Address;
 use super::transport::SocketId;
-use crate::protocol::{NodeId, Protocol};
+use crate::protocol::NodeId;
 use crate::time::SimTime;
 
 /// One pending event, with all that it needs: it lies in the queue's arena by value, so that neither
 /// scheduling nor popping one allocates.
 #[derive(Debug)]
-pub(crate) enum Event<P: Protocol> {
+pub(crate) enum Event<P: State> {
     /// A copy of a message arrives.
     Arrive(Flight<P::Message>),
     /// A message to oneself arrives.
@@ -55,7 +56,7 @@ pub(crate) enum Due {
     StartAgain(NodeId, u64),
 }
 
-impl<P: Protocol> Event<P> {
+impl<P: State> Event<P> {
     /// The node that it happens on.
     pub(crate) fn node(&self) -> Option<NodeId> {
         match self {

@@ -181,7 +181,7 @@ impl<'a> dyn Engine<'a> + '_ {
             let measured =
                 format!("violated at {}: {}", SimTime(violation.at_ns), violation.message);
             Finding::new(&measured, true, property.evidence)
-        } else if self.bugs().misses() {
+        } else if self.checker().bugs().misses() {
             let reason = "not violated, and the planted bug was never reached";
             Finding::undecided(reason, property.evidence)
         } else if property.holds.is_none() {

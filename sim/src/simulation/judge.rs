@@ -6,7 +6,7 @@ use super::faults::Ineffective;
 use super::progress::Progress;
 use super::run::Judged;
 use crate::assessment::{Assessment, JobStatus};
-use crate::check::Verdict;
+use crate::check::{Budget, Verdict};
 use crate::plan::{Expect, OnMiss, Watch};
 use crate::record::{EvidenceWriter, Judgement, Measured, Violation, ViolationKind};
 use crate::time::Span;
@@ -45,7 +45,7 @@ impl<'a> dyn Engine<'a> + '_ {
                 violations.retain(|violation| violation.property != *property);
             }
         }
-        if self.bugs().misses() && violations.is_empty() {
+        if self.checker().bugs().misses() && violations.is_empty() {
             let found = "never reached: this run says nothing about it";
             add("the planted bug's decision is reached", found, None);
         }
@@ -81,7 +81,9 @@ impl<'a> dyn Engine<'a> + '_ {
     /// Checks the properties that are decided at the end of a run.
     fn results(&mut self, watch: &Watch) -> Results {
         let progress = self.progress();
-        let history = self.judge_history(watch);
+        let budget = Budget { configurations: watch.check_budget };
+        let is_read = super::setup::reads_history(self.plan());
+        let history = is_read.then(|| self.checker().linearizable(None, budget)).flatten();
         if let Some(Verdict::Fail(explanation)) = &history {
             self.world_mut().violations.push(Violation {
                 property: LINEARIZABLE.to_owned(),
@@ -107,7 +109,7 @@ impl<'a> dyn Engine<'a> + '_ {
         assessment.unchecked(unmeasured, reason);
         self.assess(&mut assessment);
         let violations = std::mem::take(&mut self.world_mut().violations);
-        let mut invariants = self.invariant_evidence();
+        let mut invariants = self.checker().invariant_evidence();
         for (name, evidence) in &mut invariants {
             if violations.iter().any(|violation| violation.property == *name) {
                 evidence.count = evidence.count.max(1);
@@ -154,7 +156,10 @@ impl<'a> dyn Engine<'a> + '_ {
             if operations.ok > 0 && matches!(results.progress, Progress::TooEarly(_)) {
                 run.warn("operations were not succeeding at the end");
             }
-            if operations.ok > 1 && results.history.is_some() && self.has_only_blind_writes() {
+            if operations.ok > 1
+                && results.history.is_some()
+                && self.checker().has_only_blind_writes()
+            {
                 run.warn("no read succeeded, so linearizability is barely tested");
             }
             if operations.called == 0 && self.world().workload.is_some() {

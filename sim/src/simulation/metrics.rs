@@ -51,7 +51,7 @@ impl<'a> dyn Engine<'a> + '_ {
             ("failover_ns", leadership.failover_ns),
             ("epochs_without_leader", leadership.epochs_without_leader),
             ("unavailable_ns", unavailable.0),
-            ("bug_evaluations", self.bugs().evaluations()),
+            ("bug_evaluations", self.checker().bugs().evaluations()),
         ];
         let of_the_world = of_the_world
             .map(|(name, value)| (Cow::Borrowed(name), i64::try_from(value).unwrap_or(i64::MAX)));
@@ -60,7 +60,7 @@ impl<'a> dyn Engine<'a> + '_ {
         let mut metrics: Metrics = declared.map(|name| (Cow::Borrowed(*name), 0)).collect();
         self.add_reported(&mut metrics);
         metrics.extend(of_the_world);
-        if !self.bugs().any() {
+        if !self.checker().bugs().any() {
             metrics.remove("bug_evaluations");
         }
         metrics

@@ -14,15 +14,18 @@ mod checksum;
 mod clock;
 mod courses;
 mod dense_map;
+mod direct;
 mod disk;
 mod disks;
 mod engine;
+mod erased;
 mod event;
 mod expectations;
 #[doc(hidden)]
 pub mod explore;
 mod failures;
 mod faults;
+mod host;
 mod judge;
 mod leadership;
 mod ledger;
@@ -58,9 +61,11 @@ mod world;
 use std::sync::Arc;
 
 pub use crate::plan::cache::Laws;
+pub(crate) use erased::Shared;
 pub use queue::{EventQueue, Handle, HeapQueue, Wheel};
 pub use rehearsal_core::digest::Digest;
 pub(crate) use run::run;
+pub(crate) use setup::{Build, Dedicated};
 pub(crate) use twins::twins;
 
 use event::{Event, Flight, SelfMessage};
@@ -69,18 +74,16 @@ use network::NetworkLaws;
 use node::Node;
 use quirks::Machines;
 use traced::Traced;
-use versions::Versions;
-use workload::{Book, WorkloadLaws};
+use workload::WorkloadLaws;
 use world::World;
 
-use crate::authoring::Checks;
 use crate::effects::Recorded;
-use crate::invariant::{Cluster, Invariant, Monitor};
 use crate::law::Sampler;
 use crate::plan::{self, Plan, PlannedFault, PlannedNode};
-use crate::protocol::{ConnectionEvent, Kinds, NodeId, Protocol, RoleInfo};
+use crate::protocol::{ConnectionEvent, NodeId, RoleInfo};
 use crate::record::NodeInfo;
 use crate::time::{SimTime, Span};
+use host::State;
 
 /// What is made of a plan once, and shared by all its seeds.
 #[derive(Debug)]
@@ -213,47 +216,6 @@ enum Occasion {
     WriteFailed,
 }
 
-/// An observer of one run, with the property it judges.
-struct Watcher<E: 'static> {
-    invariant: &'static Invariant<E>,
-    monitor: Box<dyn Monitor<E>>,
-    /// The [`bit`] of each kind of event that it reads.
-    kinds: u64,
-    /// The same of those after which that may be different.
-    wakes_with: u64,
-    /// The number of events that it has read.
-    events: u64,
-}
-
-impl<E: Kinds> Watcher<E> {
-    fn new(invariant: &'static Invariant<E>, cluster: &Cluster) -> Watcher<E> {
-        let monitor = (invariant.new)(cluster);
-        let mut watcher = Watcher { invariant, monitor, kinds: 0, wakes_with: 0, events: 0 };
-        watcher.wakes_with = watcher.bits(watcher.monitor.wakes_with());
-        watcher.asks_again();
-        watcher
-    }
-
-    /// Asks the observer which kinds of events it reads from now on.
-    fn asks_again(&mut self) {
-        self.kinds = match self.monitor.kinds() {
-            [] => u64::MAX,
-            names => self.bits(names) | self.wakes_with,
-        };
-    }
-
-    fn bits(&self, names: &[&str]) -> u64 {
-        let bit_of = |name: &&str| {
-            let kind = E::KINDS.iter().position(|kind| kind == name);
-            let name_of = self.invariant.name;
-            bit(kind.unwrap_or_else(|| {
-                panic!("{name_of} subscribes to {name}, which is not an event kind")
-            }))
-        };
-        names.iter().map(bit_of).fold(0, |all, bit| all | bit)
-    }
-}
-
 /// The bit of a kind of events; the last one stands for all kinds from there on.
 #[inline]
 fn bit(kind: usize) -> u64 {
@@ -261,20 +223,16 @@ fn bit(kind: usize) -> u64 {
 }
 
 /// One run of one plan with one seed.
-pub(crate) struct Simulation<'a, P: Protocol> {
+pub(crate) struct Simulation<'a, P: State> {
     plan: &'a Plan,
-    roles: Vec<P::Role>,
     world: World,
     nodes: Vec<Node<P>>,
     queue: Wheel<Event<P>>,
-    book: Book<P::Service>,
-    watchers: Vec<Watcher<P::Event>>,
-    checks: Checks<P>,
+    host: Box<P::Host<'a>>,
     /// How many events observers could have heard of.
     notes: u64,
     /// How many timers were set so far.
     armed: u64,
-    versions: Versions<'a, P>,
     buffer: Vec<Recorded<P>>,
     /// What copies say that are aside, by their number.
     parcels: Vec<Option<P::Message>>,

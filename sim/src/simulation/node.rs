@@ -6,15 +6,17 @@ use std::sync::Arc;
 use super::clock::Clocks;
 use super::disk::{Disk, Store};
 use super::engine::Actor;
+use super::host::{Context, Input, State};
 use super::processor::{Cores, Processor};
 use super::queue::Handle;
 use super::quirks::Quirks;
 use super::timers::Timers;
+use super::world::World;
 use crate::effects::Effect;
 use crate::law::Sampler;
 use crate::prefetch;
-use crate::protocol::{Input, Kinds as _, NodeId, Protocol, Standing};
-use crate::random::{Purpose, Seed, Stream};
+use crate::protocol::{Kinds as _, NodeId, Standing};
+use crate::random::{Purpose, Stream};
 use crate::record::Health;
 use crate::skew::{Drift, Offset};
 use crate::time::{LocalTime, SimTime, Span};
@@ -24,7 +26,7 @@ use crate::view::View;
 /// nearest cache.
 #[derive(Debug)]
 #[repr(C, align(64))]
-pub(crate) struct Node<P: Protocol> {
+pub(crate) struct Node<P: State> {
     /// `None` while the process is down.
     pub(crate) state: Option<P>,
     pub(crate) paused: Option<SimTime>,
@@ -53,8 +55,33 @@ pub(crate) struct OuterDraws {
     pub(crate) timers: Stream,
 }
 
-impl<P: Protocol> Node<P> {
-    pub(crate) fn new(owner: u32, seed: Seed) -> Node<P> {
+impl OuterDraws {
+    /// Returns `None` unless the protocol embeds another.
+    pub(super) fn of(owner: u32, world: &World) -> Option<Box<OuterDraws>> {
+        (world.words.embedded_timers > 0).then(|| {
+            Box::new(OuterDraws {
+                picks: Stream::new(world.seed, Purpose::OuterPick, owner),
+                timers: Stream::new(world.seed, Purpose::OuterTimer, owner),
+            })
+        })
+    }
+}
+
+/// Returns the random stream of a node's protocol, and that of the protocol embedded in it.
+#[inline(always)]
+pub(super) fn pick_streams<'a>(
+    picks: &'a mut Stream,
+    outer: Option<&'a mut OuterDraws>,
+) -> (&'a mut Stream, Option<&'a mut Stream>) {
+    match outer {
+        Some(outer) => (&mut outer.picks, Some(picks)),
+        None => (picks, None),
+    }
+}
+
+impl<P: State> Node<P> {
+    pub(crate) fn new(owner: u32, world: &World) -> Node<P> {
+        let seed = world.seed;
         Node {
             state: None,
             paused: None,
@@ -68,12 +95,7 @@ impl<P: Protocol> Node<P> {
             standing: Standing::NONE,
             picks: Stream::new(seed, Purpose::Pick, owner),
             timer_draws: Stream::new(seed, Purpose::Timer, owner),
-            outer: (P::Timer::EMBEDDED > 0).then(|| {
-                Box::new(OuterDraws {
-                    picks: Stream::new(seed, Purpose::OuterPick, owner),
-                    timers: Stream::new(seed, Purpose::OuterTimer, owner),
-                })
-            }),
+            outer: OuterDraws::of(owner, world),
             disk_draws: Stream::new(seed, Purpose::Disk, owner),
         }
     }
@@ -88,6 +110,16 @@ impl<P: Protocol> Node<P> {
         prefetch::value(&self.timer_draws);
         prefetch::value(&self.picks);
         self.state.iter().for_each(|state| state.prefetch(from, message));
+    }
+
+    /// The node's state, and the context for its next step.
+    #[inline(always)]
+    pub(super) fn enter(&mut self, me: NodeId, now: SimTime) -> (&mut Option<P>, Context<'_>) {
+        let (now, wall) = (self.clock(now), self.wall(now));
+        let outer = if P::MAY_EMBED { self.outer.as_deref_mut() } else { None };
+        let (picks, inner_picks) = pick_streams(&mut self.picks, outer);
+        let (incarnation, may_differ) = (self.incarnation, self.quirks.is_some());
+        (&mut self.state, Context { me, now, wall, incarnation, may_differ, picks, inner_picks })
     }
 
     pub(crate) fn is_up(&self) -> bool {
@@ -122,7 +154,7 @@ impl<P: Protocol> Node<P> {
     }
 }
 
-impl<P: Protocol> Actor for Node<P> {
+impl<P: State> Actor for Node<P> {
     fn is_up(&self) -> bool {
         self.state.is_some()
     }

@@ -3,13 +3,14 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
+use super::host::State;
 use super::run::run_engine;
 use super::world::World;
-use super::{Digest, Occasion, Simulation, Traced, bit};
+use super::{Build, Digest, Occasion, Simulation, bit};
 use crate::effects::Effect;
 use crate::observe::{Cause, Step, Window};
 use crate::plan::{Plan, Watch};
-use crate::protocol::{Kinds, NodeId, Protocol, Standing};
+use crate::protocol::{Kinds, NodeId, Standing};
 use crate::record::Record;
 use crate::time::{SimTime, Span};
 use crate::view::View;
@@ -19,7 +20,7 @@ const IDLE_CHECK: Span = Span::millis(100);
 /// Views can be expensive. Until one shows a log, only one step in this many is sampled.
 const LOG_CHECK: usize = 64;
 
-pub(super) struct Recorder {
+pub(crate) struct Recorder {
     window: Window,
     next_idle_check: SimTime,
     /// Whether any view has shown a log.
@@ -29,15 +30,15 @@ pub(super) struct Recorder {
 }
 
 #[inline(never)]
-pub(super) fn run<P: Protocol>(
+pub(super) fn run<B: Build>(
     plan: &Plan,
     seed: u64,
     watch: &Watch,
     window: Window,
 ) -> (Record, Vec<Step>) {
     let steps = Rc::default();
-    let mut simulation = Box::new(Simulation::<P>::new(plan, seed, 0));
-    simulation.traced.insert(Box::new(Traced::new(plan.nodes.len()))).recorder = Some(Recorder {
+    let mut simulation = B::build(plan, seed, 0);
+    simulation.record_steps(Recorder {
         window,
         next_idle_check: window.until,
         has_logs: false,
@@ -87,7 +88,7 @@ fn counter_bits(name: &str) -> u64 {
     1 << (digest.value() % 64) | 1 << (digest.value() >> 58)
 }
 
-impl<P: Protocol> Simulation<'_, P> {
+impl<P: State> Simulation<'_, P> {
     /// Records the step whose effects are in the buffer.
     pub(super) fn record_step(&mut self, id: NodeId, occasion: Occasion) {
         let recorder = self.traced.as_mut().and_then(|traced| traced.recorder.as_mut());

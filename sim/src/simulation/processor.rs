@@ -8,12 +8,13 @@ use std::sync::Arc;
 
 use rehearsal_core::sorted::SortedMap;
 
+use super::host::{Input, State};
 use super::queue::Handle;
 use super::station::Station;
 use crate::effects::Recorded;
 use crate::law::{Law, Sampler};
 use crate::plan::{self, Cpu};
-use crate::protocol::{Input, Kinds as _, NodeId, Protocol};
+use crate::protocol::{Kinds as _, NodeId};
 use crate::random::{Purpose, Seed, Stream};
 use crate::time::{SimTime, Span};
 
@@ -47,23 +48,23 @@ impl Default for ProcessorModel {
 
 /// What happens when a job completes.
 #[derive(Debug)]
-pub(crate) enum Task<P: Protocol> {
+pub(crate) enum Task<P: State> {
     Step(Input<P>),
     /// The effects that wait for work that a step declared.
     Output(Vec<Recorded<P>>),
 }
 
 #[derive(Debug)]
-pub(crate) struct Job<P: Protocol> {
+pub(crate) struct Job<P: State> {
     pub(crate) task: Task<P>,
     /// The trace row of the input.
     pub(crate) row: Option<u64>,
     arrived: SimTime,
 }
 
-impl<P: Protocol> Job<P> {
-    fn timer(&self) -> Option<P::Timer> {
-        match self.task {
+impl<P: State> Job<P> {
+    fn timer(&self) -> Option<&P::Timer> {
+        match &self.task {
             Task::Step(Input::Timer(timer)) => Some(timer),
             _ => None,
         }
@@ -71,9 +72,11 @@ impl<P: Protocol> Job<P> {
 
     fn peer(&self) -> Option<NodeId> {
         match self.task {
-            Task::Step(Input::Message { from: peer, .. } | Input::Refused { to: peer, .. }) => {
-                Some(peer)
-            }
+            Task::Step(
+                Input::Message { from: peer, .. }
+                | Input::Refused { to: peer, .. }
+                | Input::Connection(peer, _),
+            ) => Some(peer),
             _ => None,
         }
     }
@@ -168,7 +171,7 @@ impl Cores {
 }
 
 #[derive(Debug)]
-pub(crate) struct Processor<P: Protocol> {
+pub(crate) struct Processor<P: State> {
     model: Arc<ProcessorModel>,
     /// Active `slow` faults, oldest first. The last one applies.
     slow: Vec<(usize, Arc<Sampler>)>,
@@ -182,7 +185,7 @@ pub(crate) struct Processor<P: Protocol> {
     station: Station,
 }
 
-impl<P: Protocol> Processor<P> {
+impl<P: State> Processor<P> {
     pub(crate) fn new(model: Arc<ProcessorModel>, owner: u32, seed: Seed) -> Processor<P> {
         Processor {
             model,
@@ -294,7 +297,7 @@ impl<P: Protocol> Processor<P> {
     }
 
     /// Discards a timer that has fired, because it was cancelled or armed again before its step.
-    pub(crate) fn forget(&mut self, now: SimTime, timer: P::Timer) {
+    pub(crate) fn forget(&mut self, now: SimTime, timer: &P::Timer) {
         if self.model.cores > 1 {
             for job in self.running.iter_mut().filter(|job| job.timer() == Some(timer)) {
                 job.task = Task::Output(Vec::new());

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use super::clock::{Clocks, WALL_START};
 use super::event::Due;
+use super::host::{Input, State};
 use super::network::Address;
 use super::processor::{Processor, ProcessorModel, Task};
 use super::queue::EventQueue;
@@ -13,21 +14,21 @@ use super::world::Tag;
 use super::{Event, Node, Simulation};
 use crate::effects::{Effect, Recorded};
 use crate::plan::{self, Plan};
-use crate::protocol::{Input, NodeId, Protocol};
+use crate::protocol::NodeId;
 use crate::random::{Purpose, Seed, Stream};
 use crate::record::RowKind;
 use crate::time::{LocalTime, SimTime, Span};
 
 /// What sets one node apart.
 #[derive(Debug)]
-pub(crate) struct Quirks<P: Protocol> {
+pub(crate) struct Quirks<P: State> {
     pub(crate) clocks: Option<Clocks>,
     pub(crate) processor: Option<Processor<P>>,
     /// A process that is on its way up: the place of its band.
     pub(crate) starting: Option<usize>,
 }
 
-impl<P: Protocol> Default for Quirks<P> {
+impl<P: State> Default for Quirks<P> {
     fn default() -> Quirks<P> {
         Quirks { clocks: None, processor: None, starting: None }
     }
@@ -65,7 +66,7 @@ impl Machines {
     }
 
     /// What sets a node apart at the start of a run.
-    pub(crate) fn quirks<P: Protocol>(
+    pub(crate) fn quirks<P: State>(
         &self,
         node: usize,
         owner: u32,
@@ -83,7 +84,7 @@ impl Machines {
     }
 }
 
-impl<P: Protocol> Node<P> {
+impl<P: State> Node<P> {
     pub(super) fn quirks(&mut self) -> &mut Quirks<P> {
         self.quirks.get_or_insert_default()
     }
@@ -133,7 +134,7 @@ impl<P: Protocol> Node<P> {
     }
 }
 
-impl<P: Protocol> Quirks<P> {
+impl<P: State> Quirks<P> {
     #[cold]
     fn wall(&self, now: SimTime) -> LocalTime {
         let right = || LocalTime(WALL_START.saturating_add(now.0));
@@ -141,7 +142,7 @@ impl<P: Protocol> Quirks<P> {
     }
 }
 
-impl<P: Protocol> Simulation<'_, P> {
+impl<P: State> Simulation<'_, P> {
     /// A message arrives at a node that is set apart: it may find no room.
     #[inline(never)]
     pub(super) fn arrive_at_work(&mut self, at: Address, body: P::Message) {
@@ -271,7 +272,7 @@ impl<P: Protocol> Simulation<'_, P> {
 
     /// A timer that rang is stopped or set again before the processor came to it.
     #[cold]
-    pub(super) fn forget_rung(&mut self, id: NodeId, timer: P::Timer) {
+    pub(super) fn forget_rung(&mut self, id: NodeId, timer: &P::Timer) {
         let now = self.world.now;
         if let Some(processor) = self.nodes[id.index()].processor_mut() {
             processor.forget(now, timer);

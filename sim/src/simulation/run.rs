@@ -9,13 +9,14 @@ use super::causes::Causes;
 use super::courses::Courses;
 use super::engine::Engine;
 use super::event::Due;
+use super::host::State;
 use super::ledger::{Ledger, bucket, latency};
 use super::queue::EventQueue;
 use super::station::Station;
-use super::{Event, Flight, Occasion, Simulation};
+use super::{Build, Event, Flight, Occasion, Simulation};
 use crate::metrics::Histogram;
 use crate::plan::{Plan, Watch};
-use crate::protocol::{NodeId, Protocol};
+use crate::protocol::NodeId;
 use crate::record::{Head, Judgement, Record, ViolationKind};
 use crate::time::SimTime;
 
@@ -30,8 +31,8 @@ pub(super) const TELL_EVERY: u64 = 1 << 14;
 
 /// Runs a plan with a seed.
 #[inline(never)]
-pub(crate) fn run<P: Protocol>(plan: &Plan, seed: u64, watch: &Watch) -> Record {
-    run_engine(Box::new(Simulation::<P>::new(plan, seed, watch.trace_rows)), seed, watch)
+pub(crate) fn run<B: Build>(plan: &Plan, seed: u64, watch: &Watch) -> Record {
+    run_engine(B::build(plan, seed, watch.trace_rows), seed, watch)
 }
 
 pub(super) fn run_engine<'a>(
@@ -48,14 +49,20 @@ pub(super) fn run_engine<'a>(
     if watch.is_drawn {
         world.courses = Some(Courses::new(bucket(world.end)));
     }
+    if watch.keeps_history {
+        engine.checker_mut().keep_history();
+    }
+    if !watch.invariants {
+        engine.checker_mut().disable_invariants();
+    }
     // After a panic only the counters are read, and they are updated before protocol code is called.
-    if let Err(panic) = catch_unwind(AssertUnwindSafe(|| engine.run(watch))) {
+    if let Err(panic) = catch_unwind(AssertUnwindSafe(|| engine.run())) {
         engine.panicked(panic);
     }
     finish(engine, seed, watch)
 }
 
-impl<P: Protocol> Simulation<'_, P> {
+impl<P: State> Simulation<'_, P> {
     /// Runs to the end of the plan, or to the first violation.
     pub(super) fn go(&mut self) {
         let last = self.engine().begin();
@@ -105,7 +112,8 @@ impl<P: Protocol> Simulation<'_, P> {
     #[inline(always)]
     fn happen(&mut self, place: u32) {
         match *self.queue.event(place) {
-            Event::Ring(id, timer) => {
+            Event::Ring(id, ref timer) => {
+                let timer = timer.clone();
                 self.queue.vacate(place);
                 self.fire::<true>(id, timer);
             }
@@ -314,7 +322,7 @@ pub(super) fn finish<'a>(mut engine: Box<dyn Engine<'a> + 'a>, seed: u64, watch:
     // What is judged at the end has no step that led to it.
     engine.world_mut().causes(|causes| causes.go_on(None));
     let judged = engine.judge(watch);
-    let told = if watch.keeps_history { engine.tell_history() } else { None };
+    let told = if watch.keeps_history { engine.checker().export_history() } else { None };
     let plan = engine.plan();
     let mut world = engine.into_world();
     let operations = world.ledger.counts();

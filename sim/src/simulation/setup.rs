@@ -1,11 +1,14 @@
 //! Builds a simulation from a plan. Whatever does not need the protocol's types is compiled once.
 
+use std::marker::PhantomData;
+
+use super::direct::Direct;
+use super::engine::Engine;
+use super::host::State;
 use super::judge::LINEARIZABLE;
-use super::versions::Versions;
-use super::workload::{Book, Workload};
+use super::workload::Workload;
 use super::world::{Words, World};
-use super::{Compiled, Node, Simulation, Traced, Watcher, Wheel};
-use crate::authoring::Checks;
+use super::{Compiled, Node, Simulation, Traced, Wheel};
 use crate::invariant::Cluster;
 use crate::plan::{Expect, Plan};
 use crate::protocol::{Kinds, NodeId, Protocol, Role, RoleInfo};
@@ -13,24 +16,51 @@ use crate::random::Seed;
 use crate::service::{Operation, Service};
 use crate::uses::Uses;
 
-impl<'a, P: Protocol> Simulation<'a, P> {
+/// Builds an engine for one protocol.
+pub(crate) trait Build {
     /// Creates the nodes without booting them.
-    pub(crate) fn new(plan: &'a Plan, seed: u64, trace_rows: usize) -> Simulation<'a, P> {
-        let seed = Seed(seed);
-        let mut world = world(plan, seed, |role| P::Role::ALL[role].1, words::<P>(), trace_rows);
-        world.uses = Uses::of::<P>(plan);
+    fn build(plan: &Plan, seed: u64, trace_rows: usize) -> Box<dyn Engine<'_> + '_>;
+}
+
+/// Builds an engine that is compiled for the protocol `P` alone.
+pub(crate) struct Dedicated<P>(PhantomData<P>);
+
+impl<P: Protocol> Build for Dedicated<P> {
+    #[inline(never)]
+    fn build(plan: &Plan, seed: u64, trace_rows: usize) -> Box<dyn Engine<'_> + '_> {
+        Box::new(Simulation::<P>::new(plan, seed, trace_rows))
+    }
+}
+
+impl<'a, P: Protocol> Simulation<'a, P> {
+    pub(super) fn new(plan: &'a Plan, seed: u64, trace_rows: usize) -> Self {
+        let world = world_of::<P>(plan, seed, trace_rows);
+        let host = Box::new(Direct::new(plan, &world));
+        Simulation::with(plan, world, host)
+    }
+}
+
+impl<'a, P: State> Simulation<'a, P> {
+    pub(super) fn with(plan: &'a Plan, world: World, host: Box<P::Host<'a>>) -> Self {
         let count = plan.nodes.len();
+        let mut nodes = Vec::with_capacity(count);
+        for (index, planned) in plan.nodes.iter().enumerate() {
+            let owner = world.laws.owners[index];
+            let mut node = Node::new(owner, &world);
+            node.quirks = world.laws.machines.quirks(index, owner, world.seed);
+            // Only nodes with overrides look up their own version.
+            if super::versions::has_own(planned) {
+                node.quirks();
+            }
+            nodes.push(node);
+        }
         let mut simulation = Simulation {
             plan,
-            roles: Vec::with_capacity(count),
             traced: world.is_observed.then(|| Box::new(Traced::new(count))),
             world,
-            versions: Versions::new(plan),
-            nodes: Vec::with_capacity(count),
+            nodes,
             queue: Wheel::default(),
-            book: Book::new(reads_history(plan)),
-            watchers: Vec::with_capacity(P::INVARIANTS.len()),
-            checks: Checks::declared(),
+            host,
             notes: 0,
             armed: 0,
             buffer: Vec::new(),
@@ -39,24 +69,15 @@ impl<'a, P: Protocol> Simulation<'a, P> {
             inside: None,
             exiting: None,
         };
-        let laws = &simulation.world.laws;
-        for (index, planned) in plan.nodes.iter().enumerate() {
-            let mut node = Node::new(laws.owners[index], seed);
-            node.quirks = laws.machines.quirks(index, laws.owners[index], seed);
-            // Only nodes with overrides look up their own version.
-            if super::versions::has_own(planned) {
-                node.quirks();
-            }
-            simulation.nodes.push(node);
-            simulation.roles.push(P::Role::ALL[planned.role].0);
-        }
-        let cluster = cluster(plan, laws);
-        for invariant in P::INVARIANTS {
-            simulation.watchers.push(Watcher::new(invariant, &cluster));
-        }
         simulation.engine().limit_disks();
         simulation
     }
+}
+
+pub(super) fn world_of<P: Protocol>(plan: &Plan, seed: u64, trace_rows: usize) -> World {
+    let mut world = world(plan, Seed(seed), |role| P::Role::ALL[role].1, words::<P>(), trace_rows);
+    world.uses = Uses::of::<P>(plan);
+    world
 }
 
 fn world(
@@ -85,6 +106,7 @@ fn words<P: Protocol>() -> Words {
         protocol: P::NAME,
         messages: P::Message::KINDS,
         timers: P::Timer::KINDS,
+        embedded_timers: P::Timer::EMBEDDED,
         operations: <<P::Service as Service>::Operation as Operation>::KINDS,
         ranks: P::RANKS,
         metrics: P::METRICS,

@@ -2,25 +2,25 @@
 
 use super::disk::Write;
 use super::event::Due;
+use super::host::{Host as _, Input, State};
 use super::network::{Address, Drawn, Fate};
 use super::parcels::CUT;
 use super::queue::{EventQueue, Handle};
 use super::timers::Armed;
-use super::transport::decode_event;
 use super::world::Tag;
-use super::{Event, Flight, Occasion, SelfMessage, Simulation, Watcher, bit};
+use super::{Event, Flight, Occasion, SelfMessage, Simulation};
 use crate::authoring::disk::discard_failed_boot;
-use crate::effects::{Effect, Effects, Recorded};
+use crate::effects::{Effect, Recorded};
 use crate::invariant::Note;
-use crate::protocol::{Boot, Input, Kinds, Message, NodeId, Protocol, Standing};
-use crate::record::{RowKind, ViolationKind};
-use crate::service::{Operation, Outcome};
+use crate::protocol::{Kinds, Message, NodeId, Standing};
+use crate::record::RowKind;
+use crate::service::Outcome;
 use crate::time::{LocalTime, SimTime, Span, SpanRange};
 
 /// Fewer nodes lie in a near cache anyway.
 const MANY: usize = 64;
 
-impl<P: Protocol> Simulation<'_, P> {
+impl<P: State> Simulation<'_, P> {
     /// Starts a node's process, for the first time or again.
     pub(super) fn boot(&mut self, id: NodeId) {
         let node = &mut self.nodes[id.index()];
@@ -39,17 +39,18 @@ impl<P: Protocol> Simulation<'_, P> {
                 _ => format!("boots again, with {records} records on disk"),
             }
         });
-        let role = self.roles[id.index()];
-        let standing = self.inside(id, Occasion::Boot, |state, fx| {
-            state.insert(P::boot(Boot { role, disk: &survivors }, fx)).standing()
-        });
+        let (state, context) = self.nodes[id.index()].enter(id, self.world.now);
+        self.inside = Some((id, Occasion::Boot));
+        let standing =
+            state.insert(self.host.boot(&survivors, context, &mut self.buffer)).standing();
+        self.inside = None;
         discard_failed_boot(&mut self.buffer);
         if self.traced.is_some() {
             self.trace_step(id, Occasion::Boot);
         }
         self.note_standing(id, standing, true);
         self.carry_out(id);
-        self.run_checks(id, None);
+        self.check_states(id);
     }
 
     /// Gives a node one input. A node that stands still gets it when it goes on, one whose processor
@@ -90,65 +91,31 @@ impl<P: Protocol> Simulation<'_, P> {
         let occasion = match &input {
             Input::Message { from, body } => Occasion::Message(*from, body.kind()),
             Input::Timer(timer) => Occasion::Timer(timer.kind()),
-            Input::Call { operation, .. } => Occasion::Call(operation.kind()),
-            Input::Refused { to, kind, .. } => match decode_event(*kind) {
-                Some(event) => Occasion::Connection(*to, event),
-                None => Occasion::Refusal(*to, *kind),
-            },
+            Input::Call { operation, .. } => Occasion::Call(P::operation_kind(operation)),
+            Input::Refused { to, kind, .. } => Occasion::Refusal(*to, *kind),
             Input::WriteFailed { .. } => Occasion::WriteFailed,
+            Input::Connection(peer, event) => Occasion::Connection(*peer, *event),
         };
-        let standing = self.inside(id, occasion, |state, fx| {
-            let state = state.as_mut().expect("the node is up");
-            match occasion {
-                Occasion::Connection(peer, event) => state.connection(peer, event, fx),
-                _ => state.step(input, fx),
-            }
-            state.standing()
-        });
+        let (state, context) = self.nodes[id.index()].enter(id, self.world.now);
+        let state = state.as_mut().expect("the node is up");
+        self.inside = Some((id, occasion));
+        let standing = self.host.step(state, input, context, &mut self.buffer);
+        self.inside = None;
         if self.traced.is_some() {
             self.trace_step(id, occasion);
         }
         self.note_standing(id, standing, false);
         self.carry_out(id);
-        self.run_checks(id, None);
+        self.check_states(id);
     }
 
-    /// Runs the protocol's code on a node. What it records is in the buffer afterwards.
+    /// Evaluates the invariants over the cluster's state, after a step of this node.
     #[inline(always)]
-    pub(super) fn inside<R>(
-        &mut self,
-        id: NodeId,
-        occasion: Occasion,
-        code: impl FnOnce(&mut Option<P>, &mut Effects<'_, P>) -> R,
-    ) -> R {
-        let node = &mut self.nodes[id.index()];
-        let (now, wall) = (node.clock(self.world.now), node.wall(self.world.now));
-        let outer = if P::Timer::EMBEDDED > 0 { node.outer.as_mut() } else { None };
-        let (picks, inner_picks) = match outer {
-            Some(outer) => (&mut outer.picks, Some(&mut node.picks)),
-            None => (&mut node.picks, None),
-        };
-        let version = match node.quirks {
-            None => &self.versions.common,
-            Some(_) => self.versions.of(id),
-        };
-        let mut fx = Effects {
-            me: id,
-            config: version.config,
-            extension: version.extension,
-            roles: &self.roles,
-            now,
-            wall,
-            incarnation: node.incarnation,
-            bugs: &version.bugs,
-            picks,
-            inner_picks,
-            out: &mut self.buffer,
-        };
-        self.inside = Some((id, occasion));
-        let result = code(&mut node.state, &mut fx);
-        self.inside = None;
-        result
+    fn check_states(&mut self, id: NodeId) {
+        if self.host.checks_states() {
+            let states = |id: NodeId| self.nodes[id.index()].state.as_ref();
+            self.host.check_states(&mut self.world, id, &states);
+        }
     }
 
     /// Carries out what a step recorded, in its order.
@@ -160,7 +127,7 @@ impl<P: Protocol> Simulation<'_, P> {
         while let [Recorded { effect, held }, rest @ ..] = remaining {
             match effect {
                 // The two that happen all the time.
-                Effect::Arm { timer, after } if !*held => self.arm(id, *timer, *after),
+                Effect::Arm { timer, after } if !*held => self.arm(id, timer, *after),
                 Effect::Send { .. } if !*held => self.send_out(id, effect),
                 Effect::Work(work) => self.begin_work(id, *work, rest),
                 _ => self.effect_or_hold(id, effect, *held),
@@ -211,8 +178,8 @@ impl<P: Protocol> Simulation<'_, P> {
                 self.reply(id, *call, outcome);
             }
             Effect::Send { .. } => self.send_out(id, effect),
-            Effect::Arm { timer, after } => self.arm(id, *timer, *after),
-            Effect::Disarm(timer) => self.disarm(id, *timer),
+            Effect::Arm { timer, after } => self.arm(id, timer, *after),
+            Effect::Disarm(timer) => self.disarm(id, timer),
             Effect::Gauge { name, value } => {
                 let most = self.world.gauges.of(name, *value);
                 *most = (*most).max(*value);
@@ -386,10 +353,10 @@ impl<P: Protocol> Simulation<'_, P> {
     }
 
     #[inline(never)]
-    pub(super) fn arm(&mut self, id: NodeId, timer: P::Timer, after: SpanRange) {
+    pub(super) fn arm(&mut self, id: NodeId, timer: &P::Timer, after: SpanRange) {
         let node = &mut self.nodes[id.index()];
-        let is_outer = P::Timer::EMBEDDED > 0 && timer.kind() >= P::Timer::EMBEDDED;
-        let draws = match if is_outer { node.outer.as_mut() } else { None } {
+        let outer = if P::MAY_EMBED { node.outer.as_mut() } else { None };
+        let draws = match outer.filter(|_| timer.kind() >= self.world.words.embedded_timers) {
             Some(outer) => &mut outer.timers,
             None => &mut node.timer_draws,
         };
@@ -407,7 +374,7 @@ impl<P: Protocol> Simulation<'_, P> {
                 None => self.world.now.after(span),
                 Some(_) => node.when(self.world.now, rings),
             };
-            Some(self.queue.push_with(at, || Event::Ring(id, timer)))
+            Some(self.queue.push_with(at, || Event::Ring(id, timer.clone())))
         };
         let timers = &mut self.nodes[id.index()].timers;
         if let Some(before) = timers.set(timer, Armed { scheduled, rings, nth }) {
@@ -419,7 +386,7 @@ impl<P: Protocol> Simulation<'_, P> {
         }
     }
 
-    fn disarm(&mut self, id: NodeId, timer: P::Timer) {
+    fn disarm(&mut self, id: NodeId, timer: &P::Timer) {
         if let Some(armed) = self.nodes[id.index()].timers.remove(timer) {
             self.unschedule(armed.scheduled);
         }
@@ -444,10 +411,10 @@ impl<P: Protocol> Simulation<'_, P> {
     /// Disarms a timer and delivers it to its node. `HOT` inlines the step.
     #[inline(always)]
     pub(super) fn fire<const HOT: bool>(&mut self, id: NodeId, timer: P::Timer) {
-        self.nodes[id.index()].timers.remove(timer);
+        self.nodes[id.index()].timers.remove(&timer);
         self.world.digest_timer(id, timer.kind());
         if self.traced.is_some() {
-            self.trace_timer(id, timer);
+            self.trace_timer(id, &timer);
         }
         if HOT && self.nodes[id.index()].quirks.is_none() {
             self.step_here(id, Input::Timer(timer));
@@ -516,20 +483,7 @@ impl<P: Protocol> Simulation<'_, P> {
         let world = &mut self.world;
         self.notes += 1;
         let note = Note { nth: self.notes, at: world.now, node: id, event };
-        let bit = bit(event.kind());
-        for watcher in self.watchers.iter_mut().filter(|watcher| watcher.kinds & bit != 0) {
-            watcher.events += 1;
-            if let Err(breach) = watcher.monitor.read(&note) {
-                let Watcher { invariant, .. } = watcher;
-                let (name, citation) = (invariant.name, invariant.citation);
-                world.violate(name, ViolationKind::Safety, &breach.nodes, breach.message, citation);
-                world.stopped = true;
-            }
-            if watcher.wakes_with & bit != 0 {
-                watcher.asks_again();
-            }
-        }
-        self.run_checks(id, Some(&note));
+        self.host.note(world, &note, &|id| self.nodes[id.index()].state.as_ref());
     }
 
     /// Notices a change of what a node is.

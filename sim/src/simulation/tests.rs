@@ -6,8 +6,9 @@ mod planted;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::checks::Watcher;
 use super::queue::EventQueue;
-use super::{Simulation, Watcher, bit};
+use super::{Simulation, bit};
 use crate::bug::NoBugs;
 use crate::effects::Effects;
 use crate::invariant::{Breach, Cluster, Invariant, Monitor, Note};
@@ -209,10 +210,25 @@ fn a_million_events_leave_nothing_behind() {
     let (queue, most) = (&simulation.queue, 600);
     assert!(queue.len() < most && queue.room() < most, "{} {}", queue.len(), queue.room());
     assert!(simulation.buffer.capacity() < 100);
-    assert!(simulation.book.is_empty());
+    assert!(simulation.host.book.is_empty());
     assert!(
         simulation.nodes.iter().all(|node| node.timers.names().len() <= 3 && node.inbox.len() < 10)
     );
+}
+
+#[test]
+fn the_shared_engine_gives_the_same_record() {
+    use crate::catalog::Entry;
+    let plan = Plan { duration: Span::secs(8), ..plan() };
+    let watch = crate::plan::Watch { trace_rows: usize::MAX, ..crate::plan::Watch::QUIET };
+    let record = |entry: Entry, seed| {
+        let record = (entry.run)(&plan, seed, &watch);
+        assert!(record.head.metrics["crashes"] > 0 && record.head.operations.ok > 1_000);
+        serde_json::to_string(&record).unwrap()
+    };
+    let dedicated = record(Entry::of::<Heart>(), 1);
+    assert!(record(Entry::shared::<Heart>(), 1) == dedicated);
+    assert!(record(Entry::shared::<Heart>(), 2) != dedicated);
 }
 
 #[test]
@@ -220,9 +236,9 @@ fn observers_change_nothing() {
     let plan = Plan { duration: Span::secs(20), ..plan() };
     let run = |watched: bool| {
         let mut simulation = Simulation::<Heart>::new(&plan, 1, usize::MAX);
-        assert_eq!(simulation.watchers.len(), 1);
+        assert_eq!(simulation.host.watchers.len(), 1);
         if !watched {
-            simulation.watchers.clear();
+            simulation.host.watchers.clear();
         }
         simulation.go();
         let notes = simulation.world.events;
@@ -244,10 +260,10 @@ fn an_observer_sleeps_until_it_is_needed() {
     };
     let plan = plan();
     let mut simulation = Simulation::<Heart>::new(&plan, 1, 0);
-    simulation.watchers = vec![Watcher::new(&SLEEPER, &Cluster::new(Arc::new([]), 0))];
+    simulation.host.watchers = vec![Watcher::new(&SLEEPER, &Cluster::new(Arc::new([]), 0))];
     let mut reads_after = |word| {
         simulation.note(NodeId(0), &word);
-        simulation.watchers[0].kinds
+        simulation.host.watchers[0].kinds
     };
     let silence = bit(Kinds::kind(&Word::Silence));
     assert_eq!([Word::Beat, Word::Lease].map(&mut reads_after), [silence; 2]);

@@ -45,24 +45,24 @@ impl<T> Default for Timers<T> {
     }
 }
 
-impl<T: Copy + Ord + Hash> Timers<T> {
+impl<T: Clone + Ord + Hash> Timers<T> {
     /// Sets a timer; gives back where it was scheduled before.
     #[inline(always)]
-    pub(crate) fn set(&mut self, timer: T, armed: Armed) -> Option<Handle> {
+    pub(crate) fn set(&mut self, timer: &T, armed: Armed) -> Option<Handle> {
         match &mut self.near {
             None => {
-                self.near = Some((timer, armed));
+                self.near = Some((timer.clone(), armed));
                 None
             }
-            Some((name, old)) if *name == timer => std::mem::replace(old, armed).scheduled,
+            Some((name, old)) if *name == *timer => std::mem::replace(old, armed).scheduled,
             Some(_) => self.others.set(timer, armed),
         }
     }
 
     #[inline(always)]
-    pub(crate) fn remove(&mut self, timer: T) -> Option<Armed> {
+    pub(crate) fn remove(&mut self, timer: &T) -> Option<Armed> {
         match &self.near {
-            Some((name, _)) if *name == timer => {
+            Some((name, _)) if *name == *timer => {
                 let next = self.others.any();
                 std::mem::replace(&mut self.near, next).map(|(_, armed)| armed)
             }
@@ -85,16 +85,16 @@ impl<T: Copy + Ord + Hash> Timers<T> {
         let mut all = self.near.as_slice().to_vec();
         match &self.others {
             Others::Few(list) => all.extend_from_slice(list),
-            Others::Many(map) => map.iter().for_each(|timer| all.push(*timer)),
+            Others::Many(map) => map.iter().for_each(|timer| all.push(timer.clone())),
         }
         all.compact_sort_by(compare);
-        all.iter().map(|(timer, _)| *timer).collect()
+        all.iter().map(|(timer, _)| timer.clone()).collect()
     }
 
     /// A timer that is set.
-    pub(crate) fn get_mut(&mut self, timer: T) -> Option<&mut Armed> {
+    pub(crate) fn get_mut(&mut self, timer: &T) -> Option<&mut Armed> {
         match &mut self.near {
-            Some((name, armed)) if *name == timer => Some(armed),
+            Some((name, armed)) if *name == *timer => Some(armed),
             _ => self.others.get_mut(timer),
         }
     }
@@ -102,15 +102,15 @@ impl<T: Copy + Ord + Hash> Timers<T> {
 
 type Compare<T> = fn(&T, &T) -> Ordering;
 
-impl<T: Copy + Ord + Hash> Others<T> {
+impl<T: Clone + Ord + Hash> Others<T> {
     #[inline(never)]
-    fn set(&mut self, timer: T, armed: Armed) -> Option<Handle> {
+    fn set(&mut self, timer: &T, armed: Armed) -> Option<Handle> {
         if let Others::Few(list) = self {
-            if let Some((_, old)) = list.iter_mut().find(|(name, _)| *name == timer) {
+            if let Some((_, old)) = list.iter_mut().find(|(name, _)| *name == *timer) {
                 return std::mem::replace(old, armed).scheduled;
             }
             if list.len() < FEW {
-                list.push((timer, armed));
+                list.push((timer.clone(), armed));
                 return None;
             }
             let mut map = DenseMap::default();
@@ -120,17 +120,17 @@ impl<T: Copy + Ord + Hash> Others<T> {
             *self = Others::Many(Box::new(map));
         }
         let Others::Many(map) = self else { unreachable!("the list has become a map") };
-        map.insert(timer, armed)?.scheduled
+        map.insert(timer.clone(), armed)?.scheduled
     }
 
     #[inline(never)]
-    fn remove(&mut self, timer: T) -> Option<Armed> {
+    fn remove(&mut self, timer: &T) -> Option<Armed> {
         match self {
             Others::Few(list) => {
-                let place = list.iter().position(|(name, _)| *name == timer)?;
+                let place = list.iter().position(|(name, _)| *name == *timer)?;
                 Some(list.swap_remove(place).1)
             }
-            Others::Many(map) => map.remove(&timer),
+            Others::Many(map) => map.remove(timer),
         }
     }
 
@@ -143,12 +143,12 @@ impl<T: Copy + Ord + Hash> Others<T> {
         }
     }
 
-    fn get_mut(&mut self, timer: T) -> Option<&mut Armed> {
+    fn get_mut(&mut self, timer: &T) -> Option<&mut Armed> {
         match self {
             Others::Few(list) => {
-                list.iter_mut().find(|(name, _)| *name == timer).map(|(_, armed)| armed)
+                list.iter_mut().find(|(name, _)| *name == *timer).map(|(_, armed)| armed)
             }
-            Others::Many(map) => map.get_mut(&timer),
+            Others::Many(map) => map.get_mut(timer),
         }
     }
 }
@@ -170,10 +170,10 @@ mod tests {
             for (nth, (timer, sets)) in (0u64..).zip(moves) {
                 if sets {
                     let armed = Armed { scheduled: None, rings: LocalTime(0), nth };
-                    timers.set(timer, armed);
+                    timers.set(&timer, armed);
                     model.insert(timer, nth);
                 } else {
-                    let removed = timers.remove(timer).map(|armed| armed.nth);
+                    let removed = timers.remove(&timer).map(|armed| armed.nth);
                     prop_assert_eq!(removed, model.remove(&timer));
                 }
             }
@@ -181,7 +181,7 @@ mod tests {
             let order = timers.in_order();
             let mut in_order: Vec<(u64, u8)> = model.iter().map(|(timer, nth)| (*nth, *timer)).collect();
             in_order.sort_unstable();
-            let mut nth = |timer: u8| timers.get_mut(timer).expect("it is set").nth;
+            let mut nth = |timer: u8| timers.get_mut(&timer).expect("it is set").nth;
             let found: Vec<(u64, u8)> = order.into_iter().map(|timer| (nth(timer), timer)).collect();
             prop_assert_eq!(found, in_order);
         }

@@ -6,15 +6,16 @@ use std::collections::VecDeque;
 use rehearsal_core::sorted::SortedMap;
 
 use super::dense_map::DenseMap;
+use super::host::State;
 use super::observed::Recorder;
 use super::{Occasion, Simulation};
 use crate::effects::{Effect, Recorded};
-use crate::protocol::{NodeId, Protocol};
+use crate::protocol::NodeId;
 use crate::record::{FieldChange, RowKind};
 use crate::view::{Sketch, View};
 
 /// See above. Numbers are those of rows.
-pub(super) struct Traced<P: Protocol> {
+pub(super) struct Traced<P: State> {
     /// By node and timer, the step that set it last.
     armed: Vec<DenseMap<P::Timer, Option<u64>>>,
     /// By node, the rows of the inputs in its inbox.
@@ -27,7 +28,7 @@ pub(super) struct Traced<P: Protocol> {
     pub(super) recorder: Option<Recorder>,
 }
 
-impl<P: Protocol> Traced<P> {
+impl<P: State> Traced<P> {
     pub(super) fn new(nodes: usize) -> Traced<P> {
         Traced {
             armed: (0..nodes).map(|_| DenseMap::default()).collect(),
@@ -39,7 +40,7 @@ impl<P: Protocol> Traced<P> {
     }
 }
 
-impl<P: Protocol> Simulation<'_, P> {
+impl<P: State> Simulation<'_, P> {
     /// The row of the input that is taken; `None` where the run is not traced.
     pub(super) fn row(&self) -> Option<u64> {
         self.world.tracer.as_ref().and_then(|tracer| tracer.causes.now())
@@ -67,7 +68,7 @@ impl<P: Protocol> Simulation<'_, P> {
         for recorded in self.buffer.iter().filter(|_| self.world.tracer.is_some()) {
             match recorded {
                 Recorded { effect: Effect::Arm { timer, .. }, held: false } => {
-                    traced.armed[id.index()].insert(*timer, row);
+                    traced.armed[id.index()].insert(timer.clone(), row);
                 }
                 Recorded { effect: Effect::Disarm(timer), .. } => {
                     traced.armed[id.index()].remove(timer);
@@ -106,7 +107,7 @@ impl<P: Protocol> Simulation<'_, P> {
             Effect::Arm { timer, .. } => {
                 let row = self.row();
                 let traced = self.traced.as_mut().expect("it is traced");
-                traced.armed[id.index()].insert(*timer, row);
+                traced.armed[id.index()].insert(timer.clone(), row);
             }
             Effect::Append(_) | Effect::Truncate { .. } | Effect::Rewrite(_) => {
                 self.world.causes(|causes| causes.writes(id));
@@ -116,18 +117,18 @@ impl<P: Protocol> Simulation<'_, P> {
     }
 
     /// The message that was just dropped arms its sender's `unreachable_timer`.
-    pub(super) fn trace_armed_by_drop(&mut self, id: NodeId, timer: P::Timer) {
+    pub(super) fn trace_armed_by_drop(&mut self, id: NodeId, timer: &P::Timer) {
         if let (Some(traced), Some(tracer)) = (&mut self.traced, &self.world.tracer) {
-            traced.armed[id.index()].insert(timer, tracer.causes.latest);
+            traced.armed[id.index()].insert(timer.clone(), tracer.causes.latest);
         }
     }
 
     /// A timer fires.
     #[cold]
     #[inline(never)]
-    pub(super) fn trace_timer(&mut self, id: NodeId, timer: P::Timer) {
+    pub(super) fn trace_timer(&mut self, id: NodeId, timer: &P::Timer) {
         let traced = self.traced.as_mut().expect("it is traced");
-        let cause = traced.armed[id.index()].remove(&timer).flatten();
+        let cause = traced.armed[id.index()].remove(timer).flatten();
         self.world.causes(|causes| causes.tell(cause));
         self.world.trace_value(RowKind::Timer, id, &format_args!("timer {timer:?} rings"));
     }

@@ -10,25 +10,25 @@ use std::any::Any;
 use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use super::Simulation;
+use super::Build;
 use super::engine::{Engine, Happening};
 use super::run::finish;
 use super::trace::Tracer;
 use crate::divergence::{COMMON_ROWS, Divergence, Side};
 use crate::plan::{Plan, Watch};
-use crate::protocol::{NodeId, Protocol};
+use crate::protocol::NodeId;
 use crate::record::{Record, TraceRow};
 use crate::time::SimTime;
 
 /// Runs a plan with a seed twice at once. Gives back the record of one of the two, traced as the watch
 /// asks for, or the first difference.
 #[inline(never)]
-pub(crate) fn twins<P: Protocol>(
+pub(crate) fn twins<B: Build>(
     plan: &Plan,
     seed: u64,
     watch: &Watch,
 ) -> Result<Record, Box<Divergence>> {
-    let twin = || Twin::new(Box::new(Simulation::<P>::new(plan, seed, usize::MAX)));
+    let twin = || Twin::new(B::build(plan, seed, usize::MAX));
     lockstep(twin(), twin(), seed, watch)
 }
 

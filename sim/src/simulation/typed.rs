@@ -2,31 +2,24 @@
 
 use super::engine::{Actor, Engine, Happening};
 use super::event::Due;
+use super::host::{Checker, Host as _, Input, Liveness, State};
 use super::network::{Address, Drawn, Fate};
+use super::observed::Recorder;
 use super::processor::Processor;
 use super::queue::{EventQueue, Handle};
 use super::run::LIVELOCK;
-use super::setup::reads_history;
 use super::timers::Timers;
-use super::transport::encode_event;
 use super::workload::Wish;
 use super::world::{Tag, World};
-use super::{Event, Flight, Occasion, Simulation};
+use super::{Event, Flight, Occasion, Simulation, Traced, versions};
 use crate::assessment::Assessment;
-use crate::bug::BugSet;
-use crate::check::{Budget, Verdict, linearizable};
-use crate::history::ToldHistory;
-use crate::invariant::Evidence;
-use crate::plan::{Plan, Watch};
-use crate::protocol::{
-    Config as _, ConnectionEvent, Input, Kinds as _, Message as _, NodeId, Protocol, Reach,
-    Survivor,
-};
-use crate::record::{RowKind, ViolationKind};
-use crate::service::{Outcome, Sequential as _, Service};
+use crate::plan::Plan;
+use crate::protocol::{ConnectionEvent, Kinds as _, Message as _, NodeId, Survivor};
+use crate::record::RowKind;
+use crate::service::Outcome;
 use crate::time::{LocalTime, SimTime, Span};
 
-impl<'a, P: Protocol> Engine<'a> for Simulation<'a, P> {
+impl<'a, P: State> Engine<'a> for Simulation<'a, P> {
     fn plan(&self) -> &'a Plan {
         self.plan
     }
@@ -47,6 +40,29 @@ impl<'a, P: Protocol> Engine<'a> for Simulation<'a, P> {
         &mut self.nodes[id.index()]
     }
 
+    fn checker(&self) -> &dyn Checker {
+        self.host.checker()
+    }
+
+    fn checker_mut(&mut self) -> &mut dyn Checker {
+        self.host.checker_mut()
+    }
+
+    fn stop_time(&mut self) {
+        self.world.by_hand = true;
+        for (node, planned) in self.nodes.iter_mut().zip(&self.plan.nodes) {
+            node.quirks = None;
+            // Only nodes with overrides look up their own settings and bugs.
+            if versions::has_own(planned) {
+                node.quirks();
+            }
+        }
+    }
+
+    fn record_steps(&mut self, recorder: Recorder) {
+        self.traced.insert(Box::new(Traced::new(self.nodes.len()))).recorder = Some(recorder);
+    }
+
     fn schedule(&mut self, at: SimTime, due: Due) -> Handle {
         self.queue.push(at, Event::Due(due))
     }
@@ -55,14 +71,7 @@ impl<'a, P: Protocol> Engine<'a> for Simulation<'a, P> {
         self.queue.cancel(handle);
     }
 
-    fn run(&mut self, watch: &Watch) {
-        if watch.keeps_history {
-            self.book.keep_history();
-        }
-        if !watch.invariants {
-            self.watchers.clear();
-            self.checks.clear();
-        }
+    fn run(&mut self) {
         self.go();
     }
 
@@ -103,7 +112,7 @@ impl<'a, P: Protocol> Engine<'a> for Simulation<'a, P> {
 
     fn forget_process(&mut self, id: NodeId) -> u64 {
         let now = self.world.now;
-        self.watchers.iter_mut().for_each(|watcher| watcher.monitor.crashed(id, now));
+        self.host.checker_mut().crashed(id, now);
         let node = &mut self.nodes[id.index()];
         node.state = None;
         node.pause(None, now);
@@ -137,16 +146,16 @@ impl<'a, P: Protocol> Engine<'a> for Simulation<'a, P> {
         let node = &mut self.nodes[id.index()];
         // In the order in which they were set: that is how timers of one instant ring.
         for timer in node.timers.in_order() {
-            let rings = node.timers.get_mut(timer).map_or(LocalTime(0), |armed| armed.rings);
-            let scheduled = self.queue.push(node.when(now, rings), Event::Ring(id, timer));
-            node.timers.get_mut(timer).expect("it is set").scheduled = Some(scheduled);
+            let rings = node.timers.get_mut(&timer).map_or(LocalTime(0), |armed| armed.rings);
+            let scheduled = self.queue.push(node.when(now, rings), Event::Ring(id, timer.clone()));
+            node.timers.get_mut(&timer).expect("it is set").scheduled = Some(scheduled);
         }
     }
 
     fn unschedule_timers(&mut self, id: NodeId) {
         let timers = &mut self.nodes[id.index()].timers;
         for timer in timers.in_order() {
-            let handle = timers.get_mut(timer).and_then(|armed| armed.scheduled.take());
+            let handle = timers.get_mut(&timer).and_then(|armed| armed.scheduled.take());
             if let Some(handle) = handle {
                 self.queue.cancel(handle);
             }
@@ -154,16 +163,16 @@ impl<'a, P: Protocol> Engine<'a> for Simulation<'a, P> {
     }
 
     fn fire_nth(&mut self, id: NodeId, nth: usize) {
-        self.fire_cold(id, self.nodes[id.index()].timers.names()[nth]);
+        self.fire_cold(id, self.nodes[id.index()].timers.names().swap_remove(nth));
     }
 
     fn fire_first(&mut self, id: NodeId, kind: usize) -> bool {
         let node = &mut self.nodes[id.index()];
         let is_due = |timer: &P::Timer| timer.kind() == kind;
         let due = node.timers.in_order().into_iter().filter(is_due);
-        let first = due.min_by_key(|timer| node.timers.get_mut(*timer).map(|armed| armed.rings));
+        let first = due.min_by_key(|timer| node.timers.get_mut(timer).map(|armed| armed.rings));
         let Some(timer) = first.filter(|_| node.paused.is_none()) else { return false };
-        let scheduled = node.timers.get_mut(timer).and_then(|armed| armed.scheduled);
+        let scheduled = node.timers.get_mut(&timer).and_then(|armed| armed.scheduled);
         self.unschedule(scheduled);
         self.world.count("timers_fired", 1);
         self.fire_cold(id, timer);
@@ -213,13 +222,13 @@ impl<'a, P: Protocol> Engine<'a> for Simulation<'a, P> {
             && let Some(sender) = &self.nodes[at.from().index()].state
             && let Some(timer) = sender.unreachable_timer(at.kind(), quote)
         {
-            self.trace_armed_by_drop(at.from(), timer);
-            self.arm(at.from(), timer, Span::ZERO.into());
+            self.trace_armed_by_drop(at.from(), &timer);
+            self.arm(at.from(), &timer, Span::ZERO.into());
         }
     }
 
     fn connection_event(&mut self, id: NodeId, peer: NodeId, event: ConnectionEvent) {
-        self.step(id, encode_event(peer, event));
+        self.step(id, Input::Connection(peer, event));
     }
 
     fn call(&mut self, client: NodeId, user: Option<u32>, what: Wish) {
@@ -310,73 +319,16 @@ impl<'a, P: Protocol> Engine<'a> for Simulation<'a, P> {
         if serving.peek().is_some() && !serving.any(|(id, _)| runs(id)) {
             return Some("all servers are down".to_owned());
         }
-        P::missing_quorum(&Reach {
-            roles: &self.roles,
-            config: self.versions.common.config,
+        let nodes = Liveness {
             up: &runs,
             standing: &|id| self.nodes[id.index()].standing,
-            state: &|id| self.nodes[id.index()].state.as_ref(),
             passes: &|a, b| self.world.network.reaches(a, b),
-        })
-    }
-
-    fn longest_wait(&self) -> Span {
-        let wait = self.versions.common.config.longest_wait();
-        let backoff = self.plan.settings().connections.max_retransmit_timeout;
-        if self.world.transport.is_some() { Span(wait.0.saturating_add(backoff.0)) } else { wait }
-    }
-
-    fn invariant_evidence(&self) -> Vec<(&'static str, Evidence)> {
-        let mut all = Vec::new();
-        for watcher in &self.watchers {
-            let events = Evidence::new(watcher.events, "events");
-            all.push((watcher.invariant.name, watcher.monitor.examined().unwrap_or(events)));
-        }
-        if const { P::CHECKS.is_some() } {
-            all.extend(self.checks.evidence());
-        }
-        all
+        };
+        self.host.missing_quorum(&nodes, &|id| self.nodes[id.index()].state.as_ref())
     }
 
     fn assess(&mut self, run: &mut Assessment) {
-        run.key_figures = P::KEY_FIGURES;
-        let kind = ViolationKind::Safety;
-        let was_safe = self.world.violations.iter().all(|violation| violation.kind != kind);
-        for watcher in &mut self.watchers {
-            if let Err(breach) = watcher.monitor.finish(run)
-                && was_safe
-            {
-                let (name, citation) = (watcher.invariant.name, watcher.invariant.citation);
-                self.world.violate(name, kind, &breach.nodes, breach.message, citation);
-            }
-        }
-        P::assess(self.versions.common.config, run);
-    }
-
-    fn bugs(&self) -> BugSet {
-        self.versions.bugs()
-    }
-
-    fn judge_history(&self, watch: &Watch) -> Option<Verdict> {
-        let budget = Budget { configurations: watch.check_budget };
-        let history = self.book.history().filter(|_| reads_history(self.plan));
-        history.map(|history| linearizable::<P::Service>(history, budget))
-    }
-
-    fn has_only_blind_writes(&self) -> bool {
-        type Model<P> = <<P as Protocol>::Service as Service>::Model;
-        let mut calls = self.book.history().into_iter().flat_map(|history| &history.calls);
-        calls.all(|call| match &call.outcome {
-            Outcome::Ok(reply) => {
-                !Model::<P>::is_read(&call.operation)
-                    && Model::<P>::apply(&Model::<P>::initial(), &call.operation).1 == *reply
-            }
-            _ => true,
-        })
-    }
-
-    fn tell_history(&self) -> Option<ToldHistory> {
-        self.book.history().map(ToldHistory::of::<P::Service>)
+        self.host.checker_mut().assess(&mut self.world, run);
     }
 
     fn under_way(&self) -> Vec<(Handle, Address, SimTime)> {
@@ -392,7 +344,7 @@ impl<'a, P: Protocol> Engine<'a> for Simulation<'a, P> {
     }
 }
 
-impl<P: Protocol> Simulation<'_, P> {
+impl<P: State> Simulation<'_, P> {
     /// A message waits for a command.
     pub(super) fn park(&mut self, flight: Flight<P::Message>) {
         let number = self.parked.last().map_or(0, |(last, _)| last + 1);

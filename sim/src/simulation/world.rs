@@ -65,6 +65,8 @@ pub(crate) struct Words {
     pub(crate) protocol: &'static str,
     pub(crate) messages: &'static [&'static str],
     pub(crate) timers: &'static [&'static str],
+    /// The number of leading timer kinds that belong to an embedded protocol.
+    pub(crate) embedded_timers: usize,
     pub(crate) operations: &'static [&'static str],
     pub(crate) ranks: &'static [&'static str],
     pub(crate) metrics: &'static [&'static str],

@@ -69,10 +69,21 @@ impl Entry {
     where
         P: Protocol<Message: Eq + Hash, Record: Eq + Hash, Event: Eq + Hash> + Clone + Eq + Hash,
     {
+        Entry::of::<P>().with_explorer::<P>()
+    }
+
+    /// Enables exhaustive search for an entry of the protocol `P`. Not a stable API.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn with_explorer<P>(self) -> Entry
+    where
+        P: Protocol<Message: Eq + Hash, Record: Eq + Hash, Event: Eq + Hash> + Clone + Eq + Hash,
+    {
         if cfg!(target_family = "wasm") {
-            return Entry::of::<P>();
+            self
+        } else {
+            Entry { configure: configure::<P>, ..self }
         }
-        Entry { configure: configure::<P>, ..Entry::of::<P>() }
     }
 
     /// Returns `None` unless the entry was created by [`Entry::explorable`].
@@ -85,7 +96,7 @@ impl Entry {
 #[inline(never)]
 fn configure<P: typed::Hashable>(table: &Value) -> Result<ErasedConfig, ConfigError> {
     if table != EXPLORER {
-        return (const { Entry::of::<P>().configure })(table);
+        return (const { Entry::shared::<P>().configure })(table);
     }
     let explorer: Explorer =
         |plan, bounds, budget| Model::new(plan, bounds, Box::new(Typed::<P>::new(plan, budget)));

@@ -7,7 +7,8 @@ use super::Observed;
 use super::intern::{Interner, Key, Representatives};
 use crate::invariant::{Cluster, Invariant, Note};
 use crate::protocol::{Kinds, NodeId};
-use crate::simulation::{Watcher, bit};
+use crate::simulation::bit;
+use crate::simulation::checks::Watcher;
 use crate::time::SimTime;
 
 pub(super) struct Monitors<E: 'static> {

@@ -11,15 +11,19 @@ use super::{Coverage, Observed, Property};
 use crate::authoring::disk::discard_failed_boot;
 use crate::authoring::{Checks, ClusterState};
 use crate::check::{Budget, Verdict, linearizable};
-use crate::effects::{Effect, Recorded};
+use crate::effects::{Effect, Recorded, map_reply};
 use crate::history::{Call, CallId, History};
 use crate::plan::Plan;
-use crate::protocol::{Boot, Input, Kinds as _, NodeId, OperationOf, Protocol, ReplyOf, Survivor};
-use crate::random::Stream;
-use crate::service::{Ask, Outcome, Sequential as _, Service};
-use crate::simulation::node::OuterDraws;
+use crate::protocol::{Kinds as _, NodeId, OperationOf, Protocol, ReplyOf, Survivor};
+use crate::random::{Purpose, Stream};
+use crate::service::{Ask, Sequential as _, Service};
+use crate::simulation::clock::WALL_START;
+use crate::simulation::direct::Direct;
+use crate::simulation::host::{Context, Host as _, Input};
+use crate::simulation::node::{OuterDraws, pick_streams};
+use crate::simulation::setup;
 use crate::simulation::world::World;
-use crate::simulation::{Occasion, Simulation, setup};
+use crate::time::LocalTime;
 
 pub(super) trait Hashable:
     Protocol<Message: Eq + Hash, Record: Eq + Hash, Event: Eq + Hash> + Clone + Eq + Hash
@@ -41,6 +45,9 @@ pub(super) enum Request<'a> {
 
 /// Effects, each with whether it waits for the disk.
 type Effects = Vec<(node::Effect, bool)>;
+
+/// A node's random streams.
+type Streams = (Stream, Option<Box<OuterDraws>>);
 
 /// [`Typed`] without its type parameter.
 pub(super) trait Host {
@@ -67,8 +74,10 @@ pub(super) trait Host {
 const BOXED_BYTES: usize = 512;
 
 pub(super) struct Typed<'a, P: Protocol> {
-    /// Provides each node's settings and `Effects`. Its clock never advances.
-    engine: Simulation<'a, P>,
+    /// Its clock never advances.
+    world: World,
+    host: Direct<'a, P>,
+    buffer: Vec<Recorded<P>>,
     check_budget: u64,
     memories: Interner<P>,
     messages: Interner<P::Message>,
@@ -77,7 +86,7 @@ pub(super) struct Typed<'a, P: Protocol> {
     operations: Interner<OperationOf<P>>,
     replies: Interner<ReplyOf<P>>,
     /// The first IDs are the nodes' unused streams.
-    streams: Representatives<(Stream, Option<Box<OuterDraws>>)>,
+    streams: Representatives<Streams>,
     monitors: Monitors<P::Event>,
     /// The closure invariants and the number of events that they have read.
     checks: Representatives<(Checks<P>, u64)>,
@@ -86,7 +95,9 @@ pub(super) struct Typed<'a, P: Protocol> {
 
 impl<'a, P: Hashable> Typed<'a, P> {
     pub(super) fn new(plan: &'a Plan, check_budget: u64) -> Self {
-        let engine = Simulation::<P>::without_time(plan, 0);
+        let mut world = setup::world_of::<P>(plan, plan.seed, 0);
+        world.by_hand = true;
+        let checks = Checks::declared();
         let mut typed = Typed {
             check_budget,
             memories: Interner::default(),
@@ -96,36 +107,52 @@ impl<'a, P: Hashable> Typed<'a, P> {
             operations: Interner::default(),
             replies: Interner::default(),
             streams: Representatives::new(),
-            monitors: Monitors::new(P::INVARIANTS, setup::cluster(plan, &engine.world.laws)),
+            monitors: Monitors::new(P::INVARIANTS, setup::cluster(plan, &world.laws)),
             checks: Representatives::new(),
-            exercised_checks: engine.checks.infos().map(|info| (info.name, false)).collect(),
-            engine,
+            exercised_checks: checks.infos().map(|info| (info.name, false)).collect(),
+            host: Direct::new(plan, &world),
+            world,
+            buffer: Vec::new(),
         };
-        let checks = (Checks::declared(), 0);
+        let checks = (checks, 0);
         typed.checks.intern(Key::of(&checks), checks);
         for index in 0..plan.nodes.len() {
-            typed.save_streams(index);
+            let owner = typed.world.laws.owners[index];
+            let picks = Stream::new(typed.world.seed, Purpose::Pick, owner);
+            typed.save_streams(index, (picks, OuterDraws::of(owner, &typed.world)));
         }
         typed
     }
 
-    fn save_streams(&mut self, index: usize) -> u32 {
-        let node = &self.engine.nodes[index];
-        let drawn =
-            (index, node.picks.drawn(), node.outer.as_ref().map(|outer| outer.picks.drawn()));
-        self.streams.intern(Key::of(&drawn), (node.picks.clone(), node.outer.clone()))
+    fn save_streams(&mut self, index: usize, streams: Streams) -> u32 {
+        let (picks, outer) = &streams;
+        let drawn = (index, picks.drawn(), outer.as_ref().map(|outer| outer.picks.drawn()));
+        self.streams.intern(Key::of(&drawn), streams)
     }
 
-    /// Returns the node's next in-memory state, and leaves its effects in the engine's buffer.
-    fn call_protocol(&mut self, process: &Process, request: Request<'_>) -> P {
+    /// Returns the node's next in-memory state, and leaves its effects in the buffer.
+    fn call_protocol(
+        &mut self,
+        process: &Process,
+        streams: &mut Streams,
+        request: Request<'_>,
+    ) -> P {
+        let (picks, inner_picks) = pick_streams(&mut streams.0, streams.1.as_deref_mut());
+        let context = Context {
+            me: process.id,
+            now: LocalTime(0),
+            wall: LocalTime(WALL_START),
+            incarnation: process.incarnation,
+            may_differ: true,
+            picks,
+            inner_picks,
+        };
         let input = match request {
             Request::Boot(records) => {
                 let intact = |record: &u32| Survivor::Intact(self.records[*record].clone());
                 let disk: Vec<_> = records.iter().map(intact).collect();
-                let boot = Boot { role: self.engine.roles[process.id.index()], disk: &disk };
-                let memory =
-                    self.engine.inside(process.id, Occasion::Boot, |_, fx| P::boot(boot, fx));
-                discard_failed_boot(&mut self.engine.buffer);
+                let memory = self.host.boot(&disk, context, &mut self.buffer);
+                discard_failed_boot(&mut self.buffer);
                 return memory;
             }
             Request::Message(Envelope { from, body, .. }) => {
@@ -137,14 +164,13 @@ impl<'a, P: Hashable> Typed<'a, P> {
             }
         };
         let mut memory = self.memories[process.status.memory().expect("the node is up")].clone();
-        // The occasion only words a panic's message, which comes from the replay.
-        self.engine.inside(process.id, Occasion::Boot, |_, fx| memory.step(input, fx));
+        self.host.step(&mut memory, input, context, &mut self.buffer);
         memory
     }
 
     fn intern_effects(&mut self, from: NodeId) -> Effects {
         let mut effects = Vec::new();
-        for Recorded { effect, held } in self.engine.buffer.drain(..) {
+        for Recorded { effect, held } in self.buffer.drain(..) {
             let mut write = |keep, records: Vec<P::Record>| {
                 let records = records.into_iter().map(|one| self.records.intern(one)).collect();
                 node::Effect::Write(Write { keep, records })
@@ -190,18 +216,17 @@ impl<'a, P: Hashable> Typed<'a, P> {
 
 impl<P: Hashable> Host for Typed<'_, P> {
     fn world(&self) -> &World {
-        &self.engine.world
+        &self.world
     }
 
     fn run(&mut self, process: &mut Process, request: Request<'_>) -> Result<Effects, Property> {
-        let node = &mut self.engine.nodes[process.id.index()];
-        node.incarnation = process.incarnation;
-        (node.picks, node.outer) = self.streams.get(process.streams).clone();
-        self.engine.buffer.clear();
-        let memory = catch_unwind(AssertUnwindSafe(|| self.call_protocol(process, request)))
-            .map_err(|_| "panicked")?;
+        let mut streams = self.streams.get(process.streams).clone();
+        self.buffer.clear();
+        let memory =
+            catch_unwind(AssertUnwindSafe(|| self.call_protocol(process, &mut streams, request)))
+                .map_err(|_| "panicked")?;
         process.status = Status::Up(self.memories.intern(memory));
-        process.streams = self.save_streams(process.id.index());
+        process.streams = self.save_streams(process.id.index(), streams);
         Ok(self.intern_effects(process.id))
     }
 
@@ -225,8 +250,8 @@ impl<P: Hashable> Host for Typed<'_, P> {
         let note = event.map(|event| self.monitors.note(*events, event));
         let reads_nodes = Cell::new(false);
         let cluster = ClusterState {
-            roles: &self.engine.roles,
-            config: self.engine.versions.common.config,
+            roles: &self.host.roles,
+            config: self.host.versions.common.config,
             state: &|node| {
                 reads_nodes.set(true);
                 memories[node.index()].map(|memory| &self.memories[memory])
@@ -271,8 +296,8 @@ impl<P: Hashable> Host for Typed<'_, P> {
     fn coverage(&self) -> Coverage {
         Coverage {
             properties: [&self.monitors.exercised[..], &self.exercised_checks].concat(),
-            is_random: self.streams.len() > self.engine.nodes.len(),
-            misses_bug: self.engine.versions.bugs().misses(),
+            is_random: self.streams.len() > self.host.roles.len(),
+            misses_bug: self.host.versions.bugs().misses(),
             undecided: None,
         }
     }
@@ -284,13 +309,5 @@ impl<P: Hashable> Host for Typed<'_, P> {
             + self.streams.bytes(BOXED_BYTES)
             + self.monitors.bytes()
             + self.checks.bytes(BOXED_BYTES * self.exercised_checks.len())
-    }
-}
-
-fn map_reply<A, B>(outcome: Outcome<A>, convert: impl FnOnce(A) -> B) -> Outcome<B> {
-    match outcome {
-        Outcome::Ok(reply) => Outcome::Ok(convert(reply)),
-        Outcome::Failed => Outcome::Failed,
-        Outcome::Unknown => Outcome::Unknown,
     }
 }

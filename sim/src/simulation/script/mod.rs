@@ -7,14 +7,14 @@ mod select;
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use self::history::{Intervals, Recording};
-use super::Simulation;
+pub(super) use self::history::Intervals;
+use super::Build;
 use super::engine::{Actor, Engine};
 use super::network::CutShape;
 use super::workload::Wish;
 use crate::observe::ObservedRun;
 use crate::plan::Plan;
-use crate::protocol::{NodeId, Protocol};
+use crate::protocol::NodeId;
 use crate::record::{RowKind, Violation};
 use crate::script::{COMMANDS, Stage};
 use crate::time::{SimTime, Span};
@@ -27,35 +27,23 @@ const ROUNDS: usize = 1_000;
 /// Opens a stage for a plan. Its network, processors, clocks,
 /// workload and faults are not used.
 #[inline(never)]
-pub(crate) fn stage<P: Protocol>(plan: &Plan) -> Box<dyn Stage + '_> {
-    let mut simulation = Simulation::<P>::without_time(plan, usize::MAX);
-    simulation.book.keep_history();
-    Box::new(ByHand {
-        engine: Box::new(simulation),
-        intervals: Vec::new(),
-        observed_run: super::observed::run::<P>,
-    })
+pub(crate) fn stage<B: Build>(plan: &Plan) -> Box<dyn Stage + '_> {
+    open(B::build(plan, plan.seed, usize::MAX), super::observed::run::<B>)
 }
 
-impl<'a, P: Protocol> Simulation<'a, P> {
-    /// Creates a simulation that schedules nothing and has no clock errors or processing delays.
-    pub(super) fn without_time(plan: &'a Plan, trace_rows: usize) -> Self {
-        let mut simulation = Self::new(plan, plan.seed, trace_rows);
-        simulation.world.by_hand = true;
-        for (node, planned) in simulation.nodes.iter_mut().zip(&plan.nodes) {
-            node.quirks = None;
-            // Only nodes with overrides look up their own settings and bugs.
-            if super::versions::has_own(planned) {
-                node.quirks();
-            }
-        }
-        simulation
-    }
+#[inline(never)]
+fn open<'a>(
+    mut engine: Box<dyn Engine<'a> + 'a>,
+    observed_run: ObservedRun,
+) -> Box<dyn Stage + 'a> {
+    engine.stop_time();
+    engine.checker_mut().keep_history();
+    Box::new(ByHand { engine, intervals: Vec::new(), observed_run })
 }
 
 /// A simulation that waits for commands.
 struct ByHand<'a> {
-    engine: Box<dyn Recording<'a> + 'a>,
+    engine: Box<dyn Engine<'a> + 'a>,
     intervals: Intervals,
     observed_run: ObservedRun,
 }
@@ -67,6 +55,7 @@ impl Stage for ByHand<'_> {
             words => (false, words),
         };
         self.engine
+            .checker()
             .stamp(SimTime::ZERO + Span::secs(self.engine.world().events), &mut self.intervals);
         let checked = (words == ["check", "linearizable"])
             .then(|| history::check(&mut *self.engine, &self.intervals));

@@ -22,7 +22,7 @@ use super::engine::Engine;
 use super::links::Counters;
 use super::world::Words;
 use crate::plan::{Connections, Plan};
-use crate::protocol::{ConnectionEvent, Input, NodeId, Protocol};
+use crate::protocol::NodeId;
 use crate::record::RowKind;
 
 /// All connections of a run.
@@ -62,27 +62,6 @@ impl Transport {
             parked: Vec::new(),
         }))
     }
-}
-
-const EVENTS: [ConnectionEvent; 7] = [
-    ConnectionEvent::Established,
-    ConnectionEvent::Refused,
-    ConnectionEvent::ConnectTimeout,
-    ConnectionEvent::Reset,
-    ConnectionEvent::Closed,
-    ConnectionEvent::IdleTimeout,
-    ConnectionEvent::TimedOut,
-];
-
-/// Encodes an event for a node's input queue. [`Input`] cannot gain a variant, so the event is a
-/// refusal with a reserved kind, which is decoded before the protocol is called.
-pub(super) fn encode_event<P: Protocol>(peer: NodeId, event: ConnectionEvent) -> Input<P> {
-    Input::Refused { to: peer, kind: usize::MAX - event as usize, quote: 0 }
-}
-
-/// Returns the event that the kind of a refusal encodes, if any.
-pub(super) fn decode_event(kind: usize) -> Option<ConnectionEvent> {
-    EVENTS.get(usize::MAX - kind).copied()
 }
 
 impl<'a> dyn Engine<'a> + '_ {

@@ -1,0 +1,165 @@
+//! Runs any protocol on one shared copy of the engine, by boxing the values that pass between them.
+
+mod values;
+
+use std::marker::PhantomData;
+use std::rc::Rc;
+
+use values::{AnyMessage, AnyTimer, Erased, Value, WithKind, borrow, borrow_mut, unbox};
+
+use super::Simulation;
+use super::direct::Direct;
+use super::engine::Engine;
+use super::host::{Checker, Context, Host, Input, Liveness, States};
+use super::setup::{Build, world_of};
+use super::workload::Wish;
+use super::world::World;
+use crate::effects::{Effect, Recorded, map_reply};
+use crate::history::CallId;
+use crate::invariant::Note;
+use crate::plan::Plan;
+use crate::protocol::{Kinds as _, NodeId, Protocol, Standing, Survivor};
+use crate::service::{Operation as _, Outcome};
+use crate::time::SimTime;
+
+/// Builds the shared engine for the protocol `P`.
+pub(crate) struct Shared<P>(PhantomData<P>);
+
+impl<P: Protocol> Build for Shared<P> {
+    #[inline(never)]
+    fn build(plan: &Plan, seed: u64, trace_rows: usize) -> Box<dyn Engine<'_> + '_> {
+        let world = world_of::<P>(plan, seed, trace_rows);
+        let host = Adapter::<P> { direct: Direct::new(plan, &world), buffer: Vec::new() };
+        engine(plan, world, Box::new(host))
+    }
+}
+
+/// Not generic, so that the engine is compiled in this crate.
+#[inline(never)]
+fn engine<'a>(
+    plan: &'a Plan,
+    world: World,
+    host: Box<dyn Host<Erased> + 'a>,
+) -> Box<dyn Engine<'a> + 'a> {
+    Box::new(Simulation::<Erased>::with(plan, world, host))
+}
+
+/// Unboxes a step's input and boxes its effects.
+struct Adapter<'a, P: Protocol> {
+    direct: Direct<'a, P>,
+    buffer: Vec<Recorded<P>>,
+}
+
+impl<P: Protocol> Adapter<'_, P> {
+    fn box_effects(&mut self, out: &mut Vec<Recorded<Erased>>) {
+        for recorded in &mut self.buffer {
+            let effect = std::mem::replace(&mut recorded.effect, Effect::Done).map::<Erased>(
+                |body| AnyMessage { kind: body.kind(), body: Box::new(body) },
+                AnyTimer::new,
+                |record| Rc::new(record),
+                |event| WithKind { kind: event.kind(), body: Box::new(event) },
+                |reply| Box::new(reply),
+            );
+            out.push(Recorded { effect, held: recorded.held });
+        }
+    }
+}
+
+fn typed<P: Protocol>(state: Option<&Erased>) -> Option<&P> {
+    Some(borrow(&*state?.0))
+}
+
+impl<P: Protocol> Host<Erased> for Adapter<'_, P> {
+    fn checker(&self) -> &dyn Checker {
+        &self.direct
+    }
+
+    fn checker_mut(&mut self) -> &mut dyn Checker {
+        &mut self.direct
+    }
+
+    fn boot(
+        &mut self,
+        disk: &[Survivor<Rc<dyn Value>>],
+        context: Context<'_>,
+        out: &mut Vec<Recorded<Erased>>,
+    ) -> Erased {
+        let mut records = Vec::new();
+        for survivor in disk {
+            records.push(match survivor {
+                Survivor::Intact(record) => {
+                    Survivor::Intact(borrow::<P::Record>(&**record).clone())
+                }
+                Survivor::Torn => Survivor::Torn,
+                Survivor::Damaged => Survivor::Damaged,
+            });
+        }
+        self.buffer.clear();
+        let state = self.direct.boot(&records, context, &mut self.buffer);
+        self.box_effects(out);
+        Erased(Box::new(state))
+    }
+
+    fn step(
+        &mut self,
+        state: &mut Erased,
+        input: Input<Erased>,
+        context: Context<'_>,
+        out: &mut Vec<Recorded<Erased>>,
+    ) -> Standing {
+        let input = match input {
+            Input::Message { from, body } => Input::<P>::Message { from, body: unbox(body.body) },
+            Input::Timer(timer) => Input::Timer(timer.get()),
+            Input::Call { id, operation } => Input::Call { id, operation: unbox(operation.body) },
+            Input::Refused { to, kind, quote } => Input::Refused { to, kind, quote },
+            Input::WriteFailed { lost } => Input::WriteFailed { lost },
+            Input::Connection(peer, event) => Input::Connection(peer, event),
+        };
+        self.buffer.clear();
+        let status = self.direct.step(borrow_mut(&mut *state.0), input, context, &mut self.buffer);
+        self.box_effects(out);
+        status
+    }
+
+    fn begin_call(
+        &mut self,
+        call: CallId,
+        client: u32,
+        now: SimTime,
+        what: Wish,
+    ) -> WithKind<dyn Value> {
+        let operation = self.direct.begin_call(call, client, now, what);
+        WithKind { kind: operation.kind(), body: Box::new(operation) }
+    }
+
+    fn end_call(&mut self, world: &mut World, call: CallId, outcome: Outcome<Box<dyn Value>>) {
+        self.direct.end_call(world, call, map_reply(outcome, |reply| unbox(reply)));
+    }
+
+    fn note<'s>(
+        &'s mut self,
+        world: &mut World,
+        note: &Note<'_, WithKind<dyn Value>>,
+        states: States<'s, Erased>,
+    ) {
+        let Note { nth, at, node, event } = *note;
+        let note = Note { nth, at, node, event: borrow(&*event.body) };
+        self.direct.note(world, &note, &|id| typed(states(id)));
+    }
+
+    fn checks_states(&self) -> bool {
+        self.direct.checks_states()
+    }
+
+    fn check_states<'s>(&'s mut self, world: &mut World, node: NodeId, states: States<'s, Erased>) {
+        self.direct.check_states(world, node, &|id| typed(states(id)));
+    }
+
+    fn missing_quorum<'s>(
+        &'s self,
+        nodes: &Liveness<'s>,
+        states: States<'s, Erased>,
+    ) -> Option<String> {
+        self.direct.missing_quorum(nodes, &|id| typed(states(id)))
+    }
+}

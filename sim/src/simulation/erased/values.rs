@@ -1,0 +1,236 @@
+//! Boxed forms of a protocol's state, messages, timers, events and records.
+
+use std::any::Any;
+use std::cmp::Ordering;
+use std::fmt::{self, Debug};
+use std::hash::{Hash, Hasher};
+use std::rc::Rc;
+
+use crate::effects::Payloads;
+use crate::protocol::{Kinds, Message, NodeId, Protocol, Standing, Timer};
+use crate::simulation::Digest;
+use crate::simulation::dense_map::hash_of;
+use crate::simulation::host::{Host, State};
+use crate::view::View;
+
+const FOREIGN: &str = "a run's values all belong to one protocol";
+
+pub(super) fn borrow<T: Any>(value: &dyn Any) -> &T {
+    value.downcast_ref().expect(FOREIGN)
+}
+
+pub(super) fn borrow_mut<T: Any>(value: &mut dyn Any) -> &mut T {
+    value.downcast_mut().expect(FOREIGN)
+}
+
+pub(super) fn unbox<T: Any>(value: Box<dyn Any>) -> T {
+    *value.downcast().expect(FOREIGN)
+}
+
+/// The state of a node of any protocol.
+#[derive(Debug)]
+pub(crate) struct Erased(pub(super) Box<dyn DynState>);
+
+pub(super) trait DynState: Any + Debug {
+    fn status(&self) -> Standing;
+    fn describe(&self, view: &mut View);
+    fn expect(&self, from: NodeId, message: &AnyMessage);
+    fn unreachable(&self, kind: usize, quote: u64) -> Option<AnyTimer>;
+}
+
+impl<P: Protocol> DynState for P {
+    fn status(&self) -> Standing {
+        Protocol::standing(self)
+    }
+
+    fn describe(&self, view: &mut View) {
+        Protocol::view(self, view);
+    }
+
+    fn expect(&self, from: NodeId, message: &AnyMessage) {
+        Protocol::prefetch(self, from, borrow(&*message.body));
+    }
+
+    fn unreachable(&self, kind: usize, quote: u64) -> Option<AnyTimer> {
+        Protocol::unreachable_timer(self, kind, quote).map(AnyTimer::new)
+    }
+}
+
+impl Payloads for Erased {
+    type Message = AnyMessage;
+    type Timer = AnyTimer;
+    type Record = Rc<dyn Value>;
+    type Event = WithKind<dyn Value>;
+    type Reply = Box<dyn Value>;
+}
+
+impl State for Erased {
+    type Operation = WithKind<dyn Value>;
+    type Host<'a> = dyn Host<Erased> + 'a;
+
+    const MAY_EMBED: bool = true;
+
+    fn operation_kind(operation: &Self::Operation) -> usize {
+        operation.kind
+    }
+
+    fn standing(&self) -> Standing {
+        self.0.status()
+    }
+
+    fn view(&self, view: &mut View) {
+        self.0.describe(view);
+    }
+
+    fn prefetch(&self, from: NodeId, message: &AnyMessage) {
+        self.0.expect(from, message);
+    }
+
+    fn unreachable_timer(&self, kind: usize, quote: u64) -> Option<AnyTimer> {
+        self.0.unreachable(kind, quote)
+    }
+}
+
+/// A value that the engine only stores and prints.
+pub(crate) trait Value: Any + Debug {}
+impl<T: Any + Debug> Value for T {}
+
+/// A boxed value and the index of its kind. The names of the kinds are in `Words`.
+pub(crate) struct WithKind<T: ?Sized> {
+    pub(super) kind: usize,
+    pub(super) body: Box<T>,
+}
+
+impl<T: ?Sized> Kinds for WithKind<T> {
+    const KINDS: &'static [&'static str] = &[];
+
+    fn kind(&self) -> usize {
+        self.kind
+    }
+}
+
+impl<T: Debug + ?Sized> Debug for WithKind<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.body.fmt(f)
+    }
+}
+
+pub(crate) type AnyMessage = WithKind<dyn DynMessage>;
+
+pub(crate) trait DynMessage: Any + Debug {
+    fn boxed_clone(&self) -> Box<dyn DynMessage>;
+    fn wire_size(&self) -> u32;
+    fn identifier(&self) -> u64;
+    fn add_to(&self, digest: &mut Digest);
+}
+
+impl<M: Message> DynMessage for M {
+    fn boxed_clone(&self) -> Box<dyn DynMessage> {
+        Box::new(self.clone())
+    }
+
+    fn wire_size(&self) -> u32 {
+        self.size()
+    }
+
+    fn identifier(&self) -> u64 {
+        self.quote()
+    }
+
+    fn add_to(&self, digest: &mut Digest) {
+        self.digest(digest);
+    }
+}
+
+impl Clone for AnyMessage {
+    fn clone(&self) -> AnyMessage {
+        WithKind { kind: self.kind, body: self.body.boxed_clone() }
+    }
+}
+
+impl Message for AnyMessage {
+    fn size(&self) -> u32 {
+        self.body.wire_size()
+    }
+
+    fn quote(&self) -> u64 {
+        self.body.identifier()
+    }
+
+    fn digest(&self, digest: &mut Digest) {
+        self.body.add_to(digest);
+    }
+}
+
+/// A timer with its hash, which decides most comparisons without a call.
+#[derive(Clone)]
+pub(crate) struct AnyTimer {
+    hash: u64,
+    timer: Rc<dyn DynTimer>,
+}
+
+trait DynTimer: Any + Debug {
+    fn index(&self) -> usize;
+    fn compare(&self, other: &AnyTimer) -> Ordering;
+}
+
+impl<T: Timer> DynTimer for T {
+    fn index(&self) -> usize {
+        self.kind()
+    }
+
+    fn compare(&self, other: &AnyTimer) -> Ordering {
+        self.cmp(&other.get())
+    }
+}
+
+impl AnyTimer {
+    pub(super) fn new<T: Timer>(timer: T) -> AnyTimer {
+        AnyTimer { hash: hash_of(&timer), timer: Rc::new(timer) }
+    }
+
+    pub(super) fn get<T: Timer>(&self) -> T {
+        *borrow(&*self.timer)
+    }
+}
+
+impl Kinds for AnyTimer {
+    const KINDS: &'static [&'static str] = &[];
+
+    fn kind(&self) -> usize {
+        self.timer.index()
+    }
+}
+
+impl Debug for AnyTimer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.timer.fmt(f)
+    }
+}
+
+impl Hash for AnyTimer {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        hasher.write_u64(self.hash);
+    }
+}
+
+impl PartialEq for AnyTimer {
+    #[inline]
+    fn eq(&self, other: &AnyTimer) -> bool {
+        self.hash == other.hash && self.cmp(other).is_eq()
+    }
+}
+
+impl Eq for AnyTimer {}
+
+impl Ord for AnyTimer {
+    fn cmp(&self, other: &AnyTimer) -> Ordering {
+        self.timer.compare(other)
+    }
+}
+
+impl PartialOrd for AnyTimer {
+    fn partial_cmp(&self, other: &AnyTimer) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}

@@ -1,0 +1,127 @@
+//! The interface through which the engine calls a protocol.
+//!
+//! The engine is generic over [`State`]. Each protocol is a `State`, which gives it a copy of the engine
+//! with static dispatch (`direct.rs`). One further `State` stands for any protocol, so that many
+//! protocols can share one copy (`erased.rs`).
+
+use std::fmt::Debug;
+
+use super::script::Intervals;
+use super::workload::Wish;
+use super::world::World;
+use crate::assessment::Assessment;
+use crate::bug::BugSet;
+use crate::check::{Budget, Verdict};
+use crate::effects::{Payloads, Recorded};
+use crate::history::{CallId, ToldHistory};
+use crate::invariant::{Evidence, Note};
+use crate::protocol::{ConnectionEvent, NodeId, Standing, Survivor};
+use crate::random::Stream;
+use crate::service::Outcome;
+use crate::time::{LocalTime, SimTime, Span};
+use crate::view::View;
+
+/// A node's in-memory state. The methods are those of [`Protocol`](crate::protocol::Protocol).
+pub(crate) trait State: Payloads + Debug + Sized {
+    type Operation: Debug;
+    type Host<'a>: Host<Self> + ?Sized;
+
+    /// False if the protocol certainly embeds no other.
+    const MAY_EMBED: bool;
+
+    fn operation_kind(operation: &Self::Operation) -> usize;
+    fn standing(&self) -> Standing;
+    fn view(&self, view: &mut View);
+    fn prefetch(&self, from: NodeId, message: &Self::Message);
+    fn unreachable_timer(&self, kind: usize, quote: u64) -> Option<Self::Timer>;
+}
+
+/// A protocol's [`Input`](crate::protocol::Input), or a connection event.
+#[derive(Debug)]
+pub(crate) enum Input<P: State> {
+    Message { from: NodeId, body: P::Message },
+    Timer(P::Timer),
+    Call { id: CallId, operation: P::Operation },
+    Refused { to: NodeId, kind: usize, quote: u64 },
+    WriteFailed { lost: u64 },
+    Connection(NodeId, ConnectionEvent),
+}
+
+/// The part of a step's [`Effects`](crate::effects::Effects) that the engine provides.
+pub(crate) struct Context<'a> {
+    pub(super) me: NodeId,
+    pub(super) now: LocalTime,
+    pub(super) wall: LocalTime,
+    pub(super) incarnation: u64,
+    /// False if the node certainly has the common settings and bugs.
+    pub(super) may_differ: bool,
+    pub(super) picks: &'a mut Stream,
+    pub(super) inner_picks: Option<&'a mut Stream>,
+}
+
+/// The part of a [`Reach`](crate::protocol::Reach) that the engine provides.
+pub(crate) struct Liveness<'a> {
+    pub(super) up: &'a dyn Fn(NodeId) -> bool,
+    pub(super) standing: &'a dyn Fn(NodeId) -> Standing,
+    pub(super) passes: &'a dyn Fn(NodeId, NodeId) -> bool,
+}
+
+/// Returns a node's state, or `None` while it is down.
+pub(crate) type States<'a, P> = &'a dyn Fn(NodeId) -> Option<&'a P>;
+
+/// Holds what the nodes of a run share (roles, settings, invariants, the history), and calls their code.
+pub(crate) trait Host<P: State> {
+    fn checker(&self) -> &dyn Checker;
+    fn checker_mut(&mut self) -> &mut dyn Checker;
+
+    fn boot(
+        &mut self,
+        disk: &[Survivor<P::Record>],
+        context: Context<'_>,
+        out: &mut Vec<Recorded<P>>,
+    ) -> P;
+    /// Returns the node's status after the step.
+    fn step(
+        &mut self,
+        state: &mut P,
+        input: Input<P>,
+        context: Context<'_>,
+        out: &mut Vec<Recorded<P>>,
+    ) -> Standing;
+
+    /// Builds an operation and adds it to the history. Clients are numbered from 1.
+    fn begin_call(&mut self, call: CallId, client: u32, now: SimTime, what: Wish) -> P::Operation;
+    /// Adds an outcome to the digest and the history.
+    fn end_call(&mut self, world: &mut World, call: CallId, outcome: Outcome<P::Reply>);
+
+    /// Passes an event to the invariants.
+    fn note<'s>(&'s mut self, world: &mut World, note: &Note<'_, P::Event>, states: States<'s, P>);
+    /// Whether any invariant is evaluated after every step.
+    fn checks_states(&self) -> bool;
+    /// Evaluates those invariants after a step of `node`.
+    fn check_states<'s>(&'s mut self, world: &mut World, node: NodeId, states: States<'s, P>);
+    fn missing_quorum<'s>(&'s self, nodes: &Liveness<'s>, states: States<'s, P>) -> Option<String>;
+}
+
+/// The part of a [`Host`] that needs none of the protocol's types.
+pub(crate) trait Checker {
+    fn keep_history(&mut self);
+    fn disable_invariants(&mut self);
+    fn crashed(&mut self, node: NodeId, now: SimTime);
+    /// See [`Config::longest_wait`](crate::protocol::Config::longest_wait).
+    fn longest_wait(&self) -> Span;
+    /// The monitored invariants, and how much each has examined.
+    fn invariant_evidence(&self) -> Vec<(&'static str, Evidence)>;
+    /// Lets the monitors and the protocol qualify the verdict.
+    fn assess(&mut self, world: &mut World, run: &mut Assessment);
+    /// The planted bugs of all nodes.
+    fn bugs(&self) -> BugSet;
+    /// Checks the history, if it was kept. `intervals` replaces the times of its calls.
+    fn linearizable(&self, intervals: Option<&Intervals>, budget: Budget) -> Option<Verdict>;
+    /// Assigns `now` to the invocations and completions that have no time in `intervals` yet.
+    fn stamp(&self, now: SimTime, intervals: &mut Intervals);
+    /// Whether all successful operations are writes whose replies reveal no state.
+    fn has_only_blind_writes(&self) -> bool;
+    /// The history for export, if it was kept.
+    fn export_history(&self) -> Option<ToldHistory>;
+}
