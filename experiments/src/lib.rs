@@ -6,8 +6,8 @@
 //! [`check`] and [`check_file`] run a scenario with many seeds, [`shrink`] minimizes a failing
 //! scenario, `prop` (a feature) generates scenarios, and [`assert_linearizable!`] checks a history.
 //!
-//! Modules hidden from this documentation exist for the `rehearsal` command. They are unstable and
-//! may change in any release.
+//! Modules hidden from this documentation exist for the `rehearsal` command. They are unstable, may
+//! change in any release, and mostly need the default feature `full`.
 //!
 //! ```
 //! use rehearsal_experiments::authoring::*;
@@ -64,6 +64,7 @@ pub mod prop;
 mod property;
 
 // Unstable: public only for the `rehearsal` command.
+#[cfg(feature = "full")]
 #[doc(hidden)]
 pub mod compare;
 #[doc(hidden)]
@@ -74,30 +75,40 @@ pub mod error;
 pub mod evidence;
 #[doc(hidden)]
 pub mod exec;
+#[cfg(feature = "full")]
 #[doc(hidden)]
 pub mod files;
+#[cfg(feature = "full")]
 #[doc(hidden)]
 pub mod grade;
+#[cfg(feature = "full")]
 #[doc(hidden)]
 pub mod host;
+#[cfg(feature = "full")]
 #[doc(hidden)]
 pub mod hunt;
 #[doc(hidden)]
 pub mod progress;
 #[doc(hidden)]
 pub mod runner;
+#[cfg(feature = "full")]
 #[doc(hidden)]
 pub mod search;
+#[cfg(feature = "full")]
 #[doc(hidden)]
 pub mod shrinker;
+#[cfg(feature = "full")]
 #[doc(hidden)]
 pub mod statistics;
+#[cfg(feature = "full")]
 #[doc(hidden)]
 pub mod sweep;
+#[cfg(feature = "full")]
 #[doc(hidden)]
 pub mod table;
 #[doc(hidden)]
 pub mod text;
+#[cfg(feature = "full")]
 #[doc(hidden)]
 pub mod validate;
 #[doc(hidden)]

@@ -21,12 +21,15 @@ mod conditional;
 #[doc(hidden)]
 pub mod control;
 mod diagnose;
+#[cfg(feature = "full")]
 #[doc(hidden)]
 pub mod exercise;
 #[doc(hidden)]
 pub mod exhaustive;
+#[cfg(feature = "full")]
 mod faults_page;
 mod files;
+#[cfg(feature = "full")]
 pub mod gallery;
 mod generated;
 mod language;
@@ -37,6 +40,7 @@ mod overrides;
 mod properties;
 mod read;
 mod recorded;
+#[cfg(feature = "full")]
 mod reference;
 mod report;
 mod resolve;
@@ -45,6 +49,7 @@ pub mod shrink;
 #[doc(hidden)]
 pub mod sizes;
 mod source;
+#[cfg(feature = "full")]
 mod starter;
 mod suggest;
 mod swarm;
@@ -56,6 +61,7 @@ mod tree;
 pub mod validation;
 mod values;
 
+#[cfg(feature = "full")]
 pub use faults_page::faults;
 pub use load::{
     Loaded, Request, Variants, load, load_all, load_all_text, load_edited, load_snapshot, load_text,
@@ -63,9 +69,11 @@ pub use load::{
 pub use matrix::{Axis, MOST_POINTS, Point, Setting};
 #[doc(hidden)]
 pub use properties::Redactor;
+#[cfg(feature = "full")]
 pub use reference::reference;
 pub use report::{Finding, Place, Report, Severity};
 pub use schema::schema;
+#[cfg(feature = "full")]
 pub use starter::starter;
 pub use suggest::nearest;
 #[doc(hidden)]
