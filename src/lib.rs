@@ -61,7 +61,6 @@
 #![deny(missing_docs)]
 
 pub mod cli;
-pub mod formats;
 #[cfg(feature = "prop")]
 pub mod prop;
 pub mod trials;
@@ -74,6 +73,7 @@ pub use rehearsal_experiments::{
 
 #[doc(inline)]
 pub use rehearsal_experiments::exhaustive;
+pub use rehearsal_formats as formats;
 pub use rehearsal_nodes as nodes;
 pub use rehearsal_protocols as protocols;
 pub use rehearsal_reports as reports;

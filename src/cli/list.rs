@@ -15,6 +15,7 @@ use super::print::{BOLD, DIM, PLAIN};
 use super::{Exit, Failure, gallery, say};
 use crate::formats;
 use crate::formats::judge::MODELS;
+use crate::formats::judge::internal::EVENTUAL_COUNTERS;
 
 /// The properties that apply to every protocol.
 const COMMON_PROPERTIES: [(&str, &str); 6] = [
@@ -122,7 +123,7 @@ fn items(catalog: &[Entry], what: What) -> Value {
         }
         What::Models => MODELS
             .iter()
-            .chain(formats::judge::EVENTUAL_COUNTERS)
+            .chain(EVENTUAL_COUNTERS)
             .map(|one| {
                 item(
                     one.name,
@@ -273,7 +274,7 @@ fn commands(out: &mut String) -> fmt::Result {
 }
 
 fn list_models(out: &mut String) -> fmt::Result {
-    for info in MODELS.iter().chain(formats::judge::EVENTUAL_COUNTERS) {
+    for info in MODELS.iter().chain(EVENTUAL_COUNTERS) {
         writeln!(out, "{BOLD}{}{PLAIN}{}", info.name, also(info.aliases))?;
         writeln!(out, "      {}", info.sentence)?;
         writeln!(out, "      {DIM}{}{PLAIN}", info.vocabulary)?;

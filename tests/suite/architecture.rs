@@ -33,7 +33,7 @@ fn code(source: &str) -> impl Iterator<Item = (usize, &str)> {
 /// The sources of everything that takes part in a run.
 fn simulated_sources() -> Vec<(String, String)> {
     let all = sources("sim").into_iter().chain(sources("protocols"));
-    all.filter(|(path, _)| path.contains("/src/")).collect()
+    all.filter(|(path, _)| path.contains("/src/") && !path.starts_with("sim/formats/")).collect()
 }
 
 #[test]

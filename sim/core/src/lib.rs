@@ -4,6 +4,7 @@
 pub mod act;
 pub mod digest;
 pub mod history;
+pub mod kv;
 pub mod model;
 #[doc(hidden)]
 pub mod quantity;

@@ -12,12 +12,13 @@ mod services;
 pub use checks::{Checked, Checks, ClusterState};
 pub use defaults::{NoEvent, NoTimer};
 pub use disk::recover;
+#[doc(inline)]
+pub use rehearsal_core::kv::{self, KeyValueService};
 pub use requests::{Received, Requests, backoff};
 pub use roles::{ClientServer, Peer};
 pub use rpc::{RequestId, Retry, Rpc};
 pub use services::append_log::{self, AppendLogService};
 pub use services::counter::CounterService;
-pub use services::kv::{self, KeyValueService};
 pub use services::none::NoService;
 pub use services::queue::QueueService;
 pub use services::register::{ReadWrite, RegisterService};

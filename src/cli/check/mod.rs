@@ -14,10 +14,8 @@ use super::options;
 use super::print::counted;
 use super::results::{probe_file, put_file, shown};
 use super::{Exit, Failure, print, say};
-use crate::formats::judge::{
-    self, Consistency, Dialect, EVENTUAL_COUNTERS, Extras, Level, MODELS, Model, ModelInfo,
-    Question,
-};
+use crate::formats::judge::internal::{self, EVENTUAL_COUNTERS, Extras};
+use crate::formats::judge::{Consistency, Dialect, Level, MODELS, Model, ModelInfo, Question};
 use crate::formats::{self, Format, ReadError, Value};
 
 /// The arguments of `check`.
@@ -164,18 +162,14 @@ fn check(args: &Args, file: &Path, question: &Question) -> Result<Checked, Failu
             "`list formats` shows each format; in Jepsen's, a client's process is a number",
         ));
     }
-    let extras = Extras {
-        eventual_counter: args
-            .model
-            .and_then(|info| eventual_counter(info.name))
-            .map(|info| info.name),
-        store_counter: files::store_workload(file)
-            .and_then(|name| Some(eventual_counter(&name)?.name)),
-        has_consistency: args.consistency.is_some(),
-        has_budget: args.budget.is_some(),
-    };
+    let counter = |name: &str| Some(eventual_counter(name)?.name);
+    let mut extras = Extras::default();
+    extras.eventual_counter = args.model.and_then(|info| counter(info.name));
+    extras.store_counter = files::store_workload(file).and_then(|name| counter(&name));
+    extras.has_consistency = args.consistency.is_some();
+    extras.has_budget = args.budget.is_some();
     let start = std::time::Instant::now();
-    let report = judge::check(&text, &recorded, question, extras)
+    let report = internal::check(&text, &recorded, question, extras)
         .map_err(|error| malformed(file, &text, &error))?;
     Ok(Checked {
         file: name,

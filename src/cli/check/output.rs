@@ -10,7 +10,8 @@ use super::{badge, strip};
 use crate::cli::Exit;
 use crate::cli::print::{BOLD, DIM, PLAIN, counted, grouped, rounded};
 use crate::cli::say::clean;
-use crate::formats::judge::{Model, Report};
+use crate::formats::judge::Model;
+use crate::formats::judge::internal::Report;
 use crate::formats::{Clock, Format};
 
 /// The widest line of a text.

@@ -1,7 +1,6 @@
 //! What `check` says about small broken histories, word for word.
 
-use super::folder;
-use crate::support::{golden, program};
+use crate::support::{golden, program, root};
 
 /// The histories, and what else the command line takes: `stale-read.edn` is told in
 /// `tests/golden/failures/stale-read.txt`.
@@ -46,7 +45,7 @@ fn check(file: &str, options: &str) -> (Option<i32>, String) {
     let output = program()
         .args(["check", file])
         .args(options.split_whitespace())
-        .current_dir(folder())
+        .current_dir(root().join("tests/golden/histories"))
         .output()
         .expect("the program starts");
     let text = String::from_utf8(output.stdout).expect("it prints text");

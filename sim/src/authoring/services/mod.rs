@@ -2,7 +2,6 @@
 
 pub mod append_log;
 pub(super) mod counter;
-pub mod kv;
 pub(super) mod none;
 pub(super) mod queue;
 pub(super) mod register;

@@ -1,7 +1,7 @@
 //! Finds each operation's key, in `:key` or in a `[key value]` pair as `jepsen.independent` writes.
 
-use crate::formats::source::Source;
-use crate::formats::{Ending, Operation, ReadError, Recorded, Value};
+use crate::source::Source;
+use crate::{Ending, Operation, ReadError, Recorded, Value};
 
 /// Functions, other than reads, that need no argument.
 const WITHOUT_ARGUMENT: [&str; 13] = [

@@ -1,7 +1,7 @@
 //! Jepsen's histories: maps with `:process`, `:type`, `:f`, `:value`, `:time`, as EDN (one after
 //! the other, or one vector) or as JSON (elle-cli's array, or one object a line).
 
-use rehearsal_sim::sorted::SortedMap;
+use rehearsal_core::sorted::SortedMap;
 
 use super::operations::{Event, Kind, Process};
 use super::source::{ReadError, Source, shown};

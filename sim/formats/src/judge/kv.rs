@@ -4,15 +4,15 @@
 //! together from written ones in one way only, values are sequences of these, which are cheap to
 //! judge; where it is not, they are texts.
 
-use rehearsal_protocols::parts::kv::{KeyValueModel, Operation as Kv, Reply, Value as Tokens};
-use rehearsal_sim::history::Call;
-use rehearsal_sim::service::Outcome;
-use rehearsal_sim::sorted::{SortedMap, SortedSet};
+use rehearsal_core::history::Call;
+use rehearsal_core::kv::{KeyValueModel, Operation as Kv, Reply, Value as Tokens};
+use rehearsal_core::service::Outcome;
+use rehearsal_core::sorted::{SortedMap, SortedSet};
 
 use super::text::{TextModel, TextOp, TextReply};
 use super::{Case, Finding, in_order, outcome};
-use crate::formats::judge::catalog::Dialect;
-use crate::formats::{Ending, Operation, ReadError, Value};
+use crate::judge::catalog::Dialect;
+use crate::{Ending, Operation, ReadError, Value};
 
 /// What an operation asks for.
 enum Asked<'o> {
@@ -147,7 +147,7 @@ impl Case<'_> {
         let is_empty = |value: &Value| value.is_nil() || *value == Value::Text(String::new());
         if let Some(value) = self.question.initial.clone().filter(|value| !is_empty(value)) {
             let token = self.names.number(&value);
-            let keys = |kv: &Kv| rehearsal_sim::service::Operation::object(kv);
+            let keys = |kv: &Kv| rehearsal_core::service::Operation::object(kv);
             let keys: SortedSet<u64> = calls.iter().map(|call| keys(&call.operation)).collect();
             for key in keys {
                 let call = self.before(Kv::Put { key, token }, Reply::Done);
@@ -155,7 +155,7 @@ impl Case<'_> {
             }
         }
         let history = in_order(calls);
-        Ok(self.objects::<KeyValueModel>(&history, rehearsal_sim::service::Operation::object))
+        Ok(self.objects::<KeyValueModel>(&history, rehearsal_core::service::Operation::object))
     }
 
     /// Whether what was read says what was there.

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use rehearsal_sim::service::{Accepts, Sequential};
+use rehearsal_core::service::{Accepts, Sequential};
 
 /// The sequential specification of one key.
 pub(super) struct TextModel;
@@ -121,6 +121,6 @@ mod tests {
                 operations.push(TextOp::Cas { key: 0, from: from.clone(), to: to.clone() });
             }
         }
-        rehearsal_sim::check::check_promises::<TextModel>(&texts, &operations);
+        rehearsal_check::check_promises::<TextModel>(&texts, &operations);
     }
 }

@@ -17,8 +17,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use rehearsal_core::digest::Digest;
-
+use crate::digest::Digest;
 use crate::service::{Accepts, Ask, Said, Sequential, Service, Told};
 
 /// A client operation.

@@ -6,12 +6,12 @@
 
 use std::borrow::Cow;
 
-use rehearsal_sim::check::{Bar, Explanation, Verdict};
-use rehearsal_sim::sorted::SortedMap;
-use rehearsal_sim::time::SimTime;
+use rehearsal_check::{Bar, Explanation, Verdict};
+use rehearsal_core::sorted::SortedMap;
+use rehearsal_core::time::SimTime;
 
-use crate::formats::source::shown;
-use crate::formats::{Clock, Moment, Process, Recorded, Value};
+use crate::source::shown;
+use crate::{Clock, Moment, Process, Recorded, Value};
 
 /// Numbers from here on stand for values that are no numbers.
 const VALUES: u64 = 7_000_000_000_000_000_000;

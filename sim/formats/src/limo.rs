@@ -1,7 +1,7 @@
 //! LiMo's and Violin's histories: `# @object atomic-queue`, then events, a line each: `[1] call
 //! enq(3)`, `[1] return`, `[2] return 3`, `[2] return empty`.
 
-use rehearsal_sim::sorted::SortedMap;
+use rehearsal_core::sorted::SortedMap;
 
 use super::operations::{Event, Kind, Process};
 use super::source::{ReadError, Source, shown};

@@ -3,15 +3,15 @@
 //! Each final read must equal the sum of the acknowledged adds and any subset of the indeterminate
 //! ones. Other reads may be stale.
 
-use rehearsal_sim::check::model::{Counter, CounterOp, CounterReply};
-use rehearsal_sim::check::{Explanation, Verdict};
-use rehearsal_sim::history::Call;
-use rehearsal_sim::service::Outcome;
-use rehearsal_sim::sorted::{SortedMap, SortedSet};
-use rehearsal_sim::time::SimTime;
+use rehearsal_check::model::{Counter, CounterOp, CounterReply};
+use rehearsal_check::{Explanation, Verdict};
+use rehearsal_core::history::Call;
+use rehearsal_core::service::Outcome;
+use rehearsal_core::sorted::{SortedMap, SortedSet};
+use rehearsal_core::time::SimTime;
 
 use super::{Case, Finding};
-use crate::formats::{Operation, ReadError};
+use crate::{Operation, ReadError};
 
 type CounterCall = Call<CounterOp, CounterReply>;
 

@@ -5,9 +5,9 @@
 //! compare-and-set and an empty read assert something. It is of the nemesis, whom other checkers
 //! pass over.
 
-use rehearsal_sim::history::{ToldCall, ToldHistory};
-use rehearsal_sim::service::{Outcome, Said, Told};
-use rehearsal_sim::sorted::SortedMap;
+use rehearsal_core::history::{ToldCall, ToldHistory};
+use rehearsal_core::service::{Outcome, Said, Told};
+use rehearsal_core::sorted::SortedMap;
 
 use super::jepsen::MANIFEST;
 use super::judge::Dialect;

@@ -1,26 +1,31 @@
 //! Reports how much a check examined. A check that examined nothing is inconclusive.
 
-use rehearsal_sim::check::Verdict;
-use rehearsal_sim::history::History;
-use rehearsal_sim::service::Outcome;
+use rehearsal_check::Verdict;
+use rehearsal_core::history::History;
+use rehearsal_core::service::Outcome;
 
 use super::{Case, Consistency, Dialect, Finding, Model};
-use crate::formats::{Ending, Operation, Recorded, Value};
+use crate::{Ending, Operation, Recorded, Value};
 
 /// A finding with its evidence.
-pub(crate) struct Report {
-    pub(crate) finding: Finding,
-    pub(crate) model_name: &'static str,
-    pub(crate) examined: u64,
+#[non_exhaustive]
+pub struct Report {
+    /// The verdict and its explanation.
+    pub finding: Finding,
+    /// The name of the model, as in `--model`.
+    pub model_name: &'static str,
+    /// The number of items that the check examined.
+    pub examined: u64,
     /// What `examined` counts, in the singular.
-    pub(crate) unit: &'static str,
+    pub unit: &'static str,
     /// Whether a larger budget may decide an inconclusive check.
-    pub(crate) needs_budget: bool,
-    pub(crate) warnings: Vec<String>,
+    pub needs_budget: bool,
+    /// Reasons to doubt the verdict.
+    pub warnings: Vec<String>,
     /// The number of operations that the model or the dialect does not check.
-    pub(crate) ignored: u64,
+    pub ignored: u64,
     /// The notes that also appear in a list of histories.
-    pub(crate) hints: Vec<String>,
+    pub hints: Vec<String>,
 }
 
 impl Case<'_> {

@@ -3,22 +3,20 @@
 
 use std::fmt;
 
-use rehearsal_sim::check::bank::{Bank, BankOp, BankReply, bank};
-use rehearsal_sim::check::log::{Batch, LogOp, LogRules, LogStep, log};
-use rehearsal_sim::check::long_fork::{causal_reverse, long_fork};
-use rehearsal_sim::check::model::{
-    Counter, Keyed, Queue, QueueOp, QueueReply, Set, SetOp, SetReply,
-};
-use rehearsal_sim::check::{
+use rehearsal_check::bank::{Bank, BankOp, BankReply, bank};
+use rehearsal_check::log::{Batch, LogOp, LogRules, LogStep, log};
+use rehearsal_check::long_fork::{causal_reverse, long_fork};
+use rehearsal_check::model::{Counter, Keyed, Queue, QueueOp, QueueReply, Set, SetOp, SetReply};
+use rehearsal_check::{
     Problems, Verdict, counter_bounds, final_set, set_full, total_queue, unique_ids,
 };
-use rehearsal_sim::history::{Call, History};
-use rehearsal_sim::service::{Outcome, Sequential};
+use rehearsal_core::history::{Call, History};
+use rehearsal_core::service::{Outcome, Sequential};
 
 use super::catalog::Model;
 use super::objects::Collected;
 use super::{Case, Finding, Meaning, in_order, indices_by_key};
-use crate::formats::{Ending, Operation, ReadError, Value};
+use crate::{Ending, Operation, ReadError, Value};
 
 /// An operation that hands out an identifier.
 #[derive(Clone)]

@@ -1,19 +1,20 @@
 //! Rejects options that the model cannot apply.
 
 use super::{Case, Consistency, Model};
-use crate::formats::{Ending, ReadError, Value};
+use crate::{Ending, ReadError, Value};
 
 /// Command-line settings that [`Question`](super::Question) cannot express.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Extras {
+#[non_exhaustive]
+pub struct Extras {
     /// The name of the eventually consistent counter that replaces [`Model::CounterBounds`].
-    pub(crate) eventual_counter: Option<&'static str>,
+    pub eventual_counter: Option<&'static str>,
     /// The eventually consistent counter that the history's path in a Maelstrom store names.
-    pub(crate) store_counter: Option<&'static str>,
+    pub store_counter: Option<&'static str>,
     /// Whether the consistency model was given explicitly.
-    pub(crate) has_consistency: bool,
+    pub has_consistency: bool,
     /// Whether the budget was given explicitly.
-    pub(crate) has_budget: bool,
+    pub has_budget: bool,
 }
 
 impl Model {

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use rehearsal_sim::sorted::SortedMap;
+use rehearsal_core::sorted::SortedMap;
 
 use super::Read;
 use super::source::{ReadError, Source};

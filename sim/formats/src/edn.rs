@@ -2,7 +2,7 @@
 //!
 //! Tags are read over, as `#jepsen.history.Op{..}` says nothing that its map does not say.
 
-use rehearsal_sim::sort::CompactSort;
+use rehearsal_core::sort::CompactSort;
 
 use super::number;
 use super::source::{ReadError, Source, shown};

@@ -1,9 +1,9 @@
 //! Damaged histories: each is read, or refused with a place inside it. Nothing panics, and nothing
 //! takes long.
 
-use rehearsal::formats::judge::{MODELS, Question, judge};
-use rehearsal::formats::{self, Format};
-use rehearsal::sim::check::Budget;
+use rehearsal_check::Budget;
+use rehearsal_formats::judge::{MODELS, Question, judge};
+use rehearsal_formats::{self as formats, Format};
 
 use super::{Rng, samples};
 

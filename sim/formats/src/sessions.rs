@@ -7,7 +7,7 @@
 //!   sessions.
 //! - dbcop: JSON, an array of sessions, each an array of `{"events": [..], "committed": true}`.
 
-use rehearsal_sim::sorted::{SortedMap, SortedSet};
+use rehearsal_core::sorted::{SortedMap, SortedSet};
 
 use super::operations::{Event, Kind, Process};
 use super::source::{ReadError, Source, shown, words};

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use rehearsal_sim::sort::CompactSort;
+use rehearsal_core::sort::CompactSort;
 
 use super::{Format, number};
 

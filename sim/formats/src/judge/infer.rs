@@ -1,6 +1,6 @@
 //! The model of a history that names none.
 
-use rehearsal_sim::sorted::SortedSet;
+use rehearsal_core::sorted::SortedSet;
 
 use super::super::source::{Source, shown};
 use super::super::write::NO_MODEL;

@@ -1,14 +1,14 @@
 //! Transactions: lists that are appended to, and registers that are overwritten.
 
-use rehearsal_sim::check::transactions::{
+use rehearsal_check::transactions::{
     self, Demand, Judgement, Level, Micro, Transaction, Transactions,
 };
-use rehearsal_sim::history::Call;
-use rehearsal_sim::service::Outcome;
+use rehearsal_core::history::Call;
+use rehearsal_core::service::Outcome;
 
 use super::{Case, Finding, in_order};
-use crate::formats::judge::catalog::Model;
-use crate::formats::{Ending, Operation, ReadError, Value};
+use crate::judge::catalog::Model;
+use crate::{Ending, Operation, ReadError, Value};
 
 impl Case<'_> {
     /// Judges list-append or rw-register.

@@ -1,15 +1,31 @@
-//! Histories from elsewhere: the formats of other checkers, read into one neutral form, and our own
-//! histories written in theirs.
+//! Reads, checks and writes the history files of Jepsen, Porcupine and other checkers.
 //!
-//! [`read`] recognises a format from the content and gives back the operations it tells of;
-//! [`judge`] turns them into a history of a model and asks the checkers of [`rehearsal_sim::check`].
-//! Whatever is malformed is told with its line and column; nothing here panics on what it reads.
+//! [`read`] detects the format and returns the operations. [`judge::judge`] interprets them with a
+//! model and runs a checker from [`check`]. [`Written`] exports a history as EDN or JSON. Malformed
+//! input gives a [`ReadError`] with its line and column, and never a panic.
+//!
+//! This crate needs neither the simulation engine nor a protocol.
+//!
+//! ```
+//! use rehearsal_formats::check::Verdict;
+//! use rehearsal_formats::judge::{Question, judge};
+//!
+//! let text = "
+//!     {:process 0, :type :invoke, :f :write, :value 1}
+//!     {:process 0, :type :ok, :f :write, :value 1}
+//!     {:process 1, :type :invoke, :f :read, :value nil}
+//!     {:process 1, :type :ok, :f :read, :value 2}";
+//! let history = rehearsal_formats::read(text, None)?;
+//! let finding = judge(text, &history, &Question::default())?;
+//! assert!(matches!(finding.verdict, Verdict::Fail(_)));
+//! # Ok::<(), rehearsal_formats::ReadError>(())
+//! ```
+
+#![deny(missing_docs)]
 
 mod edn;
 mod jepsen;
 mod json;
-use rehearsal_sim::sorted::SortedSet;
-
 pub mod judge;
 mod limo;
 mod number;
@@ -22,10 +38,12 @@ mod value;
 mod write;
 
 pub use operations::{Ending, Kind, Moment, Operation, Process};
+pub use rehearsal_check as check;
 pub use source::ReadError;
 pub use value::Value;
 pub use write::Written;
 
+use rehearsal_core::sorted::SortedSet;
 use source::Source;
 
 /// A format of histories.
@@ -301,7 +319,10 @@ fn is_table(source: &Source<'_>) -> bool {
 }
 
 /// Whether the first lines of a file, up to a truncated one, hold an operation in any format.
-pub(crate) fn starts_like_history(start: &str) -> bool {
+///
+/// Unstable: public only for the `rehearsal` crate.
+#[doc(hidden)]
+pub fn starts_like_history(start: &str) -> bool {
     let complete = start.rsplit_once('\n').map_or(start, |(lines, _)| lines);
     let closed = format!("{}]", complete.trim_end().trim_end_matches(','));
     let has_operations = |text| read(text, None).is_ok_and(|found| !found.operations.is_empty());

@@ -1,16 +1,16 @@
 //! Registers, queues, stacks, sets, counters and locks.
 
-use rehearsal_sim::check::model::{
+use rehearsal_check::model::{
     Counter, CounterOp, CounterReply, Keyed, Lock, LockOp, LockReply, Many, QueueOp, QueueReply,
     Register, RegisterOp, RegisterReply, Set, SetOp, SetReply,
 };
-use rehearsal_sim::check::{ContainerOp, Guarantee, Touch, Verdict, WithPeek, sessions};
-use rehearsal_sim::history::Call;
-use rehearsal_sim::service::{Outcome, Sequential};
-use rehearsal_sim::sorted::SortedMap;
+use rehearsal_check::{ContainerOp, Guarantee, Touch, Verdict, WithPeek, sessions};
+use rehearsal_core::history::Call;
+use rehearsal_core::service::{Outcome, Sequential};
+use rehearsal_core::sorted::SortedMap;
 
 use super::{Case, Finding, Meaning, in_order, is_timeout, outcome, says_mismatch};
-use crate::formats::{Ending, Operation, ReadError, Value};
+use crate::{Ending, Operation, ReadError, Value};
 
 use super::catalog::{Consistency, Dialect, Model};
 

@@ -1,6 +1,6 @@
 //! What can be asked for by name.
 
-use crate::formats::Format;
+use crate::Format;
 
 /// What operations mean.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -233,7 +233,7 @@ pub const MODELS: &[ModelInfo] = &[
 ];
 
 /// Maelstrom's counters. [`Model`] cannot gain a variant, so these are modes of `CounterBounds`.
-pub(crate) const EVENTUAL_COUNTERS: &[ModelInfo] = &[
+pub const EVENTUAL_COUNTERS: &[ModelInfo] = &[
     ModelInfo {
         name: "g-counter",
         sentence: "Maelstrom's grow-only counter, checked like pn-counter",

@@ -1,14 +1,12 @@
 //! What is written is read again, and means the same.
 
-use rehearsal::formats::judge::{Question, judge};
-use rehearsal::formats::{self, Written};
-use rehearsal::prelude::*;
-use rehearsal::protocols::catalog::CATALOG;
-use rehearsal::protocols::parts::kv::{
-    KeyValueModel, KeyValueService, Operation as Kv, Reply, Value,
-};
-use rehearsal::sim::check::{Budget, Verdict, linearizable};
-use rehearsal::sim::history::{History, ToldHistory};
+use rehearsal_check::{Budget, Verdict, linearizable};
+use rehearsal_core::history::{CallId, History, ToldHistory};
+use rehearsal_core::kv::{KeyValueModel, KeyValueService, Operation as Kv, Reply, Value};
+use rehearsal_core::service::{Operation as _, Outcome, Sequential as _};
+use rehearsal_core::time::SimTime;
+use rehearsal_formats::judge::{Question, judge};
+use rehearsal_formats::{self as formats, Written};
 
 use super::{Rng, samples};
 
@@ -40,7 +38,7 @@ fn texts(written: &Written) -> [String; 3] {
 /// not the store's.
 fn random(rng: &mut Rng) -> History<Kv, Reply> {
     let mut history = History::default();
-    let mut open: Vec<(rehearsal::sim::history::CallId, Kv)> = Vec::new();
+    let mut open: Vec<(CallId, Kv)> = Vec::new();
     let mut values = [Value::default(), Value::default()];
     let wrong = [0, 6][rng.below(2)];
     let mut now = 0;
@@ -119,57 +117,6 @@ fn samples_keep_their_verdict_when_they_are_written_again() {
         count += 1;
     }
     assert!(count >= 20, "{count} samples were written again");
-}
-
-#[test]
-fn the_history_of_a_run_is_judged_as_the_run_was() {
-    let scenario = "
-        title = \"Raft: what clients saw\"
-        protocol = \"raft\"
-        duration = \"4s\"
-        [cluster]
-        servers = 3
-        clients = 3
-        [network]
-        loss = 0.02
-        [workload]
-        rate = \"100/s\"
-        start = \"1s\"
-        keys = { uniform = { count = 3 } }
-        mix = { get = 0.4, put = 0.3, cas = 0.2, append = 0.1 }
-        [[fault]]
-        at = \"2s\"
-        crash = \"leader\"
-        restart_after = \"500ms\"
-        [[expect]]
-        linearizable = true
-    ";
-    let loaded = load_text(scenario.as_bytes(), &Request::of("run.toml"), CATALOG);
-    let loaded = loaded.unwrap_or_else(|report| panic!("{}", report.render(false)));
-    let watch = Watch { keeps_history: true, ..Watch::QUIET };
-    let record = (loaded.entry.run)(&loaded.plan, 3, &watch);
-    let plain = (loaded.entry.run)(&loaded.plan, 3, &Watch::QUIET);
-    assert_eq!(record.head, plain.head, "telling changes nothing");
-    assert_eq!(record.head.verdict, Judgement::Pass);
-    let told = record.told.expect("it was asked for");
-    assert!(told.calls.len() > 200, "{}", told.calls.len());
-    let whole = Written::of_run(&told);
-    let events = |written: &Written| {
-        assert_eq!(texts(written).map(|text| verdict(&text)), ["pass"; 3]);
-        let events: Vec<serde_json::Value> = serde_json::from_str(&written.json()).unwrap();
-        // jepsen.history requires an index and a time in every event.
-        for (index, event) in events.iter().enumerate() {
-            assert!(event["index"] == index && event["time"].is_u64(), "{event}");
-        }
-        events
-    };
-    let mut count = 0;
-    for (key, written) in whole.by_key() {
-        let operations = &events(&written)[1..];
-        assert!(operations.iter().all(|event| event["key"].as_u64() == key.number()));
-        count += operations.len();
-    }
-    assert_eq!(count, events(&whole).len() - 1);
 }
 
 #[test]

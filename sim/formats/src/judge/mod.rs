@@ -5,6 +5,8 @@ mod catalog;
 mod eventual;
 mod evidence;
 mod infer;
+#[doc(hidden)]
+pub mod internal;
 mod keys;
 mod kv;
 mod names;
@@ -14,24 +16,23 @@ mod others;
 mod text;
 mod transactions;
 
-pub(crate) use catalog::EVENTUAL_COUNTERS;
 pub use catalog::{Consistency, Dialect, MODELS, Model, ModelInfo};
-pub(crate) use evidence::Report;
-pub(crate) use options::Extras;
 
-pub use rehearsal_sim::check::transactions::Level;
+pub use rehearsal_check::transactions::Level;
 use std::cell::Cell;
 
-use rehearsal_sim::check::{
+use rehearsal_check::{
     Bar, Budget, Engine, Explanation, Verdict, decided_by, linearizable_by, sequential_with_setup,
 };
-use rehearsal_sim::history::{Call, CallId, History};
-use rehearsal_sim::service::{Outcome, Sequential};
-use rehearsal_sim::sort::CompactSort;
-use rehearsal_sim::sorted::SortedMap;
-use rehearsal_sim::time::SimTime;
+use rehearsal_core::history::{Call, CallId, History};
+use rehearsal_core::service::{Outcome, Sequential};
+use rehearsal_core::sort::CompactSort;
+use rehearsal_core::sorted::SortedMap;
+use rehearsal_core::time::SimTime;
 
+use self::evidence::Report;
 use self::names::Names;
+use self::options::Extras;
 use super::source::Source;
 use super::{Ending, Operation, ReadError, Recorded, Value};
 
@@ -118,7 +119,7 @@ pub fn judge(text: &str, recorded: &Recorded, question: &Question) -> Result<Fin
 }
 
 /// Like [`judge`], with the command line's additional settings and results.
-pub(crate) fn check(
+fn check(
     text: &str,
     recorded: &Recorded,
     question: &Question,
@@ -246,9 +247,9 @@ impl Case<'_> {
         match self.model {
             Model::Register => self.register(),
             Model::Kv => self.kv(),
-            Model::Queue => self.queue::<rehearsal_sim::check::model::Queue>(),
-            Model::Stack => self.queue::<rehearsal_sim::check::model::Stack>(),
-            Model::PriorityQueue => self.queue::<rehearsal_sim::check::model::PriorityQueue>(),
+            Model::Queue => self.queue::<rehearsal_check::model::Queue>(),
+            Model::Stack => self.queue::<rehearsal_check::model::Stack>(),
+            Model::PriorityQueue => self.queue::<rehearsal_check::model::PriorityQueue>(),
             Model::Set => self.set(),
             Model::Counter => self.counter(),
             Model::Mutex | Model::Lock => self.lock(),
