@@ -2,11 +2,9 @@
 
 use std::sync::{Mutex, MutexGuard, Once, PoisonError};
 
-use super::{Exit, say};
+pub(super) use rehearsal_store::files::hold;
 
-/// Held while files are being written. The handler takes it and never gives it back, so that the
-/// process ends either before anything was written or after all of it was.
-static WRITING: Mutex<()> = Mutex::new(());
+use super::{Exit, say};
 
 /// Done when an interrupt comes, before the process ends; gives back what the user is told.
 type Words = Box<dyn FnMut() -> String + Send>;
@@ -40,19 +38,13 @@ pub(super) fn install() {
         // Where no handler can be set, the default one ends the process; nothing else is lost, as
         // results appear by renaming a finished folder.
         let _ = ctrlc::set_handler(|| {
-            let _never_given_back = WRITING.lock().unwrap_or_else(PoisonError::into_inner);
-            let told = lock_words().take().map(|mut words| words());
-            let told =
-                told.unwrap_or_else(|| "interrupted; no partial files were written\n".to_owned());
-            say::err(&format!("\n{told}"));
-            std::process::exit(i32::from(Exit::Interrupted as u8));
+            hold(|| {
+                let told = lock_words().take().map(|mut words| words());
+                let told = told
+                    .unwrap_or_else(|| "interrupted; no partial files were written\n".to_owned());
+                say::err(&format!("\n{told}"));
+                std::process::exit(i32::from(Exit::Interrupted as u8));
+            })
         });
     });
-}
-
-/// Writes files, all or none of them as far as an interrupt is concerned. The work must be short:
-/// the user is waiting.
-pub(super) fn hold<T>(work: impl FnOnce() -> T) -> T {
-    let _held = WRITING.lock().unwrap_or_else(PoisonError::into_inner);
-    work()
 }

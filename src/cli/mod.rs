@@ -16,12 +16,10 @@ mod hunt;
 mod idle;
 mod interrupt;
 mod junit;
-mod latest;
 mod list;
 mod man;
 mod new;
 mod options;
-mod overwrite;
 mod print;
 mod progress;
 mod redact;
@@ -34,8 +32,6 @@ mod schema;
 mod script;
 mod search;
 mod shrink;
-mod stored;
-mod survey;
 mod sweep;
 mod trace;
 mod validate;
@@ -47,6 +43,7 @@ use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use rehearsal_experiments::error::Failure;
 use rehearsal_experiments::exec;
 use rehearsal_sim::catalog::Entry;
+use rehearsal_store::{overwrite, stored};
 
 /// How a command ended. The numbers are part of the contract of the command line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -184,7 +181,7 @@ fn execute(catalog: &[Entry], args: Vec<OsString>, before_run: BeforeRun) -> Exi
     };
     interrupt::install();
     exec::catch_panic(|| {
-        overwrite::check_arguments(&matches)?;
+        results::check_arguments(&matches)?;
         let _program = bin::select(&matches)?;
         dispatch(catalog, &cli.command, before_run)
     })

@@ -1,16 +1,15 @@
 //! `rehearsal report`: pages drawn again from stored records, one run or a whole folder of them.
 
-use std::fs;
-use std::io;
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 
-use rehearsal_reports::export::{self, ExportedPlot};
+use rehearsal_reports::export;
 use rehearsal_reports::index::{Index, Shelf};
+use rehearsal_store::folder::{multi_run_kind, plots, resolve};
+use rehearsal_store::survey;
 
 use super::export::Export;
-use super::overwrite::Kind;
 use super::results::{PAGE, is_stdout, put_file, shown};
-use super::{Exit, Failure, latest, print, say, stored, survey};
+use super::{Exit, Failure, print, say, stored};
 
 /// Arguments of `report`.
 #[derive(clap::Args, Debug)]
@@ -60,25 +59,6 @@ pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
     index(&folder, args)
 }
 
-/// Describes a result folder of many runs. It has no records, so its page cannot be regenerated.
-fn multi_run_kind(folder: &Path) -> Option<&'static str> {
-    let kinds = [
-        ("matrix.json", "the results of a matrix"),
-        ("compare.json", "a comparison"),
-        ("sweep.json", "a sweep"),
-    ];
-    kinds.into_iter().find(|(file, _)| folder.join(file).is_file()).map(|(_, kind)| kind)
-}
-
-/// The plots of one result folder.
-fn plots(folder: &Path) -> Result<Vec<ExportedPlot>, Failure> {
-    let [record, plots] = [stored::NAME, stored::PLOTS].map(|name| folder.join(name));
-    if multi_run_kind(folder).is_some() {
-        return stored::read_plots(&plots).map_err(|flaw| flaw.into_failure(&plots));
-    }
-    Ok(export::run(&stored::read(&record).map_err(|flaw| flaw.into_failure(&record))?.record))
-}
-
 /// Exports each result to its own subfolder, and warns about those that cannot be exported.
 fn export_all(folder: &Path, found: &Index, export: &Export, quiet: bool) -> Result<(), Failure> {
     for shelf in &found.shelves {
@@ -100,7 +80,7 @@ fn export_all(folder: &Path, found: &Index, export: &Export, quiet: bool) -> Res
 /// Writes one page over all runs below a folder.
 fn index(folder: &Path, args: &Args) -> Result<Exit, Failure> {
     let file = args.out.clone().unwrap_or_else(|| folder.join("index.html"));
-    let base = if args.out.is_some() { way(&file, folder)? } else { String::new() };
+    let base = if args.out.is_some() { survey::link_prefix(&file, folder)? } else { String::new() };
     let found = survey::look(folder, &base)?;
     if found.shelves.is_empty() {
         return Err(match found.unreadable.as_slice() {
@@ -171,110 +151,4 @@ fn put(file: &Path, page: &str, what: &str, more: &str) -> Result<Exit, Failure>
     put_file(file, page)?;
     say::out(&format!("{what:<13} {}{more}\n", shown(file)))?;
     Ok(Exit::Held)
-}
-
-/// Whether a page may be written to this path.
-pub(super) fn may_write(file: &Path) -> io::Result<bool> {
-    Kind::Page.may_replace(file)
-}
-
-/// The folder that was meant: a record stands for its folder, and `latest` for what it points to,
-/// where it is a file as well.
-pub(super) fn resolve(named: &Path) -> Result<PathBuf, Failure> {
-    let found = match named.metadata() {
-        Ok(found) => found,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            return Err(match fs::read_link(named) {
-                Ok(target) => Failure::new(
-                    format!("{} points to {}, which does not exist", shown(named), shown(&target)),
-                    "pass another run folder",
-                ),
-                Err(_) => Failure::new(
-                    format!("there is no folder {}", shown(named)),
-                    "pass a run folder, like results/raft-leader-crash/latest, or a parent folder",
-                ),
-            });
-        }
-        Err(error) => {
-            return Err(Failure::new(
-                format!("cannot read {}: {}", shown(named), say::why(&error)),
-                "pass another folder",
-            ));
-        }
-    };
-    if found.is_dir() {
-        return Ok(named.to_owned());
-    }
-    if named.file_name().is_some_and(|name| name == stored::NAME) {
-        let parent = named.parent().filter(|parent| !parent.as_os_str().is_empty());
-        return Ok(parent.unwrap_or(Path::new(".")).to_owned());
-    }
-    if named.file_name().is_some_and(|name| name == "latest") {
-        let folder = latest::read_file(named).map(|leaf| named.with_file_name(leaf));
-        if let Some(folder) = folder.filter(|folder| folder.is_dir()) {
-            return Ok(folder);
-        }
-    }
-    Err(Failure::new(
-        format!("{} is a file", shown(named)),
-        "pass a run folder, or a parent folder",
-    ))
-}
-
-/// The way from a page to a folder, as the beginning of a link: `../results/`.
-fn way(file: &Path, folder: &Path) -> Result<String, Failure> {
-    if is_stdout(file) {
-        return Ok(String::new());
-    }
-    let parent = file.parent().filter(|parent| !parent.as_os_str().is_empty());
-    let from = parent.unwrap_or(Path::new(".")).canonicalize().map_err(|error| {
-        Failure::new(
-            format!("cannot write {}: {}", shown(file), say::why(&error)),
-            "create its folder first, or choose another --out FILE",
-        )
-    })?;
-    let to = folder.canonicalize().map_err(|error| {
-        Failure::new(
-            format!("cannot read {}: {}", shown(folder), say::why(&error)),
-            "pass another folder",
-        )
-    })?;
-    relative(&from, &to).ok_or_else(|| {
-        Failure::new(
-            format!("there is no relative path from {} to {}", shown(&from), shown(&to)),
-            "choose an --out FILE on the same drive",
-        )
-    })
-}
-
-/// How to get from one folder to another, both absolute; `None` between drives.
-fn relative(from: &Path, to: &Path) -> Option<String> {
-    let (from, to): (Vec<Component>, Vec<Component>) =
-        (from.components().collect(), to.components().collect());
-    let shared = from.iter().zip(&to).take_while(|(a, b)| a == b).count();
-    let absolute =
-        |parts: &[Component]| parts.iter().any(|part| !matches!(part, Component::Normal(_)));
-    if absolute(&from[shared..]) || absolute(&to[shared..]) {
-        return None;
-    }
-    let mut link = "../".repeat(from.len() - shared);
-    for part in &to[shared..] {
-        link += &survey::part_of_link(part.as_os_str());
-        link.push('/');
-    }
-    Some(link)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn ways_between_folders() {
-        let way = |from: &str, to: &str| relative(Path::new(from), Path::new(to)).unwrap();
-        assert_eq!(way("/a/b", "/a/b"), "");
-        assert_eq!(way("/a", "/a/b c/d"), "b%20c/d/");
-        assert_eq!(way("/a/x/y", "/a/b"), "../../b/");
-        assert_eq!(relative(Path::new("a"), Path::new("/a")), None);
-    }
 }

@@ -142,7 +142,7 @@ fn report(
     wall_ns: u64,
 ) -> Result<(), Failure> {
     let reproduce = args.scenario.reproduce(&record.head);
-    let results = shelf.put(record, drawn, Host::new(wall_ns, 1), &reproduce);
+    let results = results::put_run(shelf, record, drawn, Host::new(wall_ns, 1), &reproduce);
     if args.json {
         return say::out(&format!("{}\n", results?.json));
     }

@@ -12,7 +12,7 @@ use rehearsal_sim::record::{Record, RowKind};
 use rehearsal_sim::time::Span;
 
 use super::results::{is_stdout, put_file, shown};
-use super::{Exit, Failure, exec, options, print, progress, report, say, stored};
+use super::{Exit, Failure, exec, options, print, progress, say, stored};
 
 /// Arguments of `trace`.
 #[derive(clap::Args, Debug)]
@@ -173,7 +173,7 @@ fn read(
     if scenario.check_budget != Watch::QUIET.check_budget {
         say::warn("--check-budget has no effect on stored results");
     }
-    let folder = report::resolve(named)?;
+    let folder = rehearsal_store::folder::resolve(named)?;
     let file = folder.join(stored::NAME);
     if !file.is_file() {
         let like =

@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::work::Page;
-use crate::cli::report::may_write;
+use crate::cli::overwrite::Kind;
 use crate::cli::results::{put_file, shown, write_file};
 use crate::cli::{Failure, interrupt, print, say};
 
@@ -40,7 +40,7 @@ impl Folder {
         for file in &files {
             let file = path.join(file);
             let is_there = file.symlink_metadata().is_ok();
-            match may_write(&file) {
+            match Kind::Page.may_replace(&file) {
                 Ok(true) => replaced += u64::from(is_there),
                 Ok(false) => {
                     let what = format!("{} exists and is not a rehearsal page", shown(&file));
@@ -65,7 +65,9 @@ impl Folder {
         let is_other = |entry: &fs::DirEntry| {
             let path = entry.path();
             let is_page = path.extension().is_some_and(|extension| extension == "html");
-            is_page && !files.contains(&entry.file_name()) && matches!(may_write(&path), Ok(true))
+            is_page
+                && !files.contains(&entry.file_name())
+                && matches!(Kind::Page.may_replace(&path), Ok(true))
         };
         entries.filter(is_other).count() as u64
     }

@@ -1,34 +1,33 @@
 //! Prevents an output from replacing an input, another output or a file of a different kind.
 //!
-//! [`check_arguments`] runs before every subcommand. [`check_content`] runs before every write, and
-//! covers the files whose names depend on the results.
+//! The command line checks its path arguments before any work. Every write also checks the file that
+//! it replaces, which covers the names that depend on the results.
 
-mod arguments;
 mod kind;
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-pub(super) use self::arguments::check_arguments;
-pub(super) use self::kind::Kind;
-use super::Failure;
-use super::results::shown;
+use rehearsal_experiments::error::Failure;
+use rehearsal_experiments::text::shown;
+
+pub use self::kind::Kind;
 
 /// Maximum length of a chain of symbolic links, as on Linux.
 const MAX_LINKS: usize = 40;
 
 /// Fails if writing an output of this kind to `path` would destroy data.
-pub(super) fn check(path: &Path, kind: Kind) -> io::Result<()> {
+pub(crate) fn check(path: &Path, kind: Kind) -> io::Result<()> {
     if kind.may_replace(path)? { Ok(()) } else { Err(io::Error::other(kind.mismatch())) }
 }
 
 /// [`check`] for the kind of output that `bytes` contains.
-pub(super) fn check_content(path: &Path, bytes: &[u8]) -> io::Result<()> {
+pub(crate) fn check_content(path: &Path, bytes: &[u8]) -> io::Result<()> {
     Kind::of(bytes).map_or(Ok(()), |kind| check(path, kind))
 }
 
 /// Fails if the output `file` is also the output `other`, or one of its parent folders.
-pub(super) fn check_distinct(file: &Path, other: &Path) -> Result<(), Failure> {
+pub fn check_distinct(file: &Path, other: &Path) -> Result<(), Failure> {
     if !resolve(other).starts_with(resolve(file)) {
         return Ok(());
     }
@@ -39,7 +38,7 @@ pub(super) fn check_distinct(file: &Path, other: &Path) -> Result<(), Failure> {
 }
 
 /// Whether two paths refer to one existing file.
-pub(super) fn is_same_file(a: &Path, b: &Path) -> bool {
+pub fn is_same_file(a: &Path, b: &Path) -> bool {
     #[cfg(unix)]
     let identity = |path: &Path| {
         use std::os::unix::fs::MetadataExt as _;
@@ -52,7 +51,7 @@ pub(super) fn is_same_file(a: &Path, b: &Path) -> bool {
 }
 
 /// The canonical form of a path that may not exist yet.
-fn resolve(path: &Path) -> PathBuf {
+pub fn resolve(path: &Path) -> PathBuf {
     let mut resolved = PathBuf::new();
     let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     follow(&path, &mut resolved, &mut 0);

@@ -13,23 +13,37 @@ const MAX_DOCUMENT: u64 = 64 << 20;
 
 /// A kind of output file.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Kind {
+#[non_exhaustive]
+pub enum Kind {
+    /// An HTML page.
     Page,
+    /// An exported SVG plot.
     Chart,
+    /// A JUnit XML report.
     JUnit,
     /// A trace in any format.
     Trace,
+    /// A scenario or script that reproduces a violation.
     Counterexample,
+    /// The scenario that a swarm generated for one seed.
     GeneratedScenario,
+    /// An exported operation history.
     History,
+    /// A compressed run record, or compressed plots.
     Record,
     /// `run.json`, `matrix.json` or `compare.json`.
     Summary,
+    /// `sweep.json`.
     Sweep,
+    /// The Markdown table of `hunt`.
     HuntTable,
+    /// The JSON data of `hunt`.
     HuntData,
+    /// A manual page.
     Manual,
+    /// Grades as CSV.
     GradeTable,
+    /// Grades in Gradescope's JSON format.
     Gradescope,
     /// A starter scenario. It is meant to be edited, so it is never replaced.
     Starter,
@@ -61,7 +75,7 @@ impl Kind {
     }
 
     /// Whether `path` is missing, empty, a device, a pipe or an earlier output of this kind.
-    pub(crate) fn may_replace(self, path: &Path) -> io::Result<bool> {
+    pub fn may_replace(self, path: &Path) -> io::Result<bool> {
         let Ok(found) = path.metadata() else { return Ok(true) };
         if found.is_dir() {
             return Err(ErrorKind::IsADirectory.into());

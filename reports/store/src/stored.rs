@@ -13,6 +13,8 @@ use std::path::Path;
 
 use flate2::read::GzDecoder;
 use flate2::{Compression, GzBuilder};
+use rehearsal_experiments::error::Failure;
+use rehearsal_experiments::text::{clean, shown, why};
 use rehearsal_reports::export::ExportedPlot;
 use rehearsal_reports::{Replay, Reproduce};
 use rehearsal_scenarios::text;
@@ -21,13 +23,10 @@ use rehearsal_sim::record::{Head, Record, Row, RowKind, Trace};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::results::shown;
-use super::{Failure, say};
-
 /// The name of the file in a run's folder.
-pub(crate) const NAME: &str = "record.json.gz";
+pub const NAME: &str = "record.json.gz";
 /// The plots of a matrix, comparison or sweep, whose records are not stored.
-pub(crate) const PLOTS: &str = "plots.json.gz";
+pub const PLOTS: &str = "plots.json.gz";
 /// The number of the form below. A field may be added with a default; whoever changes the meaning
 /// of one raises the number.
 const FORMAT: u64 = 1;
@@ -43,24 +42,24 @@ const MAX_BYTES: u64 = 512 << 20;
 /// What the file holds.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Stored {
+pub struct Stored {
     format: u64,
     /// The command lines that make the run again.
-    pub(crate) reproduce: Reproduce,
+    pub reproduce: Reproduce,
     /// Rows of the run's trace that are not in the record.
-    pub(crate) rows_left_out: u64,
+    pub rows_left_out: u64,
     /// Which rows are, in a sentence; empty when all are.
-    pub(crate) rows_kept: String,
+    pub rows_kept: String,
     /// The whole trace as the page holds it.
     #[serde(default, skip_serializing_if = "Replay::is_empty")]
     replay: Replay,
     /// The record.
-    pub(crate) record: Record,
+    pub record: Record,
 }
 
 impl Stored {
     /// The page, as it was drawn first.
-    pub(crate) fn page(&self) -> String {
+    pub fn page(&self) -> String {
         rehearsal_reports::report_with(&self.record, &self.reproduce, &self.replay)
     }
 }
@@ -116,7 +115,7 @@ struct PrefaceHead {
 
 /// Why a file is no record that can be drawn.
 #[derive(Debug)]
-pub(crate) struct Flaw {
+pub struct Flaw {
     /// What is wrong, as the end of a sentence.
     pub(crate) why: String,
     help: String,
@@ -128,7 +127,7 @@ impl Flaw {
     }
 
     /// The same as a failure of the command.
-    pub(crate) fn into_failure(self, path: &Path) -> Failure {
+    pub fn into_failure(self, path: &Path) -> Failure {
         Failure::new(format!("cannot load {}: {}", shown(path), self.why), self.help)
     }
 }
@@ -161,7 +160,7 @@ pub(crate) fn encode(record: &Record, reproduce: &Reproduce, replay: &Replay) ->
 }
 
 /// The contents of [`PLOTS`].
-pub(crate) fn encode_plots(plots: &[ExportedPlot]) -> Vec<u8> {
+pub fn encode_plots(plots: &[ExportedPlot]) -> Vec<u8> {
     let text = serde_json::to_vec(plots).expect("plots are plain data");
     pack(&text).expect("writing to a Vec cannot fail")
 }
@@ -217,7 +216,7 @@ fn window(record: &Record) -> (Trace, String) {
 }
 
 /// Reads a whole record.
-pub(crate) fn read(path: &Path) -> Result<Stored, Flaw> {
+pub fn read(path: &Path) -> Result<Stored, Flaw> {
     decode(open(path).map_err(|error| Flaw::new(unreadable(&error)))?)
 }
 
@@ -266,7 +265,7 @@ fn text(from: impl Read) -> Result<String, Flaw> {
 fn brief(error: &serde_json::Error) -> String {
     let said = error.to_string();
     let said = said.split(", expected").next().unwrap_or_default();
-    say::clean(said.split(" at line").next().unwrap_or_default())
+    clean(said.split(" at line").next().unwrap_or_default())
 }
 
 fn decode<T: DeserializeOwned>(packed: impl Read) -> Result<T, Flaw> {
@@ -278,7 +277,7 @@ fn parse<T: DeserializeOwned>(text: &str) -> Result<T, Flaw> {
     let preface: Preface = serde_json::from_str(text).map_err(|error| {
         Flaw::new(match error.classify() {
             serde_json::error::Category::Data => "it is JSON, but not a run record".to_owned(),
-            _ => format!("it is not valid JSON: {}", say::clean(&error.to_string())),
+            _ => format!("it is not valid JSON: {}", clean(&error.to_string())),
         })
     })?;
     if preface.format != FORMAT {
@@ -293,8 +292,8 @@ fn parse<T: DeserializeOwned>(text: &str) -> Result<T, Flaw> {
 /// A record of another version, as far as it says so, or a damaged one.
 fn foreign(preface: &Preface, why: String) -> Flaw {
     let ours = env!("CARGO_PKG_VERSION");
-    let theirs = say::clean(&preface.record.head.version);
-    let run = say::clean(&preface.reproduce.run);
+    let theirs = clean(&preface.record.head.version);
+    let run = clean(&preface.reproduce.run);
     let again = if run.is_empty() {
         "run the scenario again to regenerate it".to_owned()
     } else {
@@ -316,7 +315,7 @@ fn unreadable(error: &io::Error) -> String {
         ErrorKind::InvalidInput if error.get_ref().is_some() => {
             "it is corrupt or not a gzip file".to_owned()
         }
-        _ => say::why(error),
+        _ => why(error),
     }
 }
 
@@ -324,8 +323,9 @@ fn unreadable(error: &io::Error) -> String {
 mod tests {
     use proptest::collection::vec;
     use proptest::prelude::*;
-    use rehearsal_protocols::catalog::CATALOG;
+    use rehearsal_protocols_basics::ping::Ping;
     use rehearsal_scenarios::{Request, load_text};
+    use rehearsal_sim::catalog::Entry;
     use rehearsal_sim::plan::Watch;
     use rehearsal_sim::record::TraceRow;
     use serde_json::Value;
@@ -339,7 +339,7 @@ mod tests {
             [[fault]]\nat = \"200ms\"\ncrash = \"n1\"\nrestart_after = \"100ms\"\n\
             [[expect]]\nlinearizable = true\n";
         let request = Request { bug, ..Request::of("a test") };
-        let loaded = load_text(text, &request, CATALOG)
+        let loaded = load_text(text, &request, &[Entry::of::<Ping>()])
             .unwrap_or_else(|report| panic!("{}", report.render(false)));
         (loaded.entry.run)(&loaded.plan, 1, &Watch::TRACED)
     }
@@ -462,7 +462,7 @@ mod tests {
     /// and whatever else changes a higher [`FORMAT`], beside which this one stays readable.
     #[test]
     fn a_record_of_the_first_version_stays_readable() {
-        let text = include_str!("../../tests/golden/record-1.json");
+        let text = include_str!("../tests/record-1.json");
         let page =
             draw(&pack(text.as_bytes()).unwrap()).unwrap_or_else(|flaw| panic!("{}", flaw.why));
         for part in

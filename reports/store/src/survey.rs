@@ -4,14 +4,16 @@ use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::fs;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
+use rehearsal_experiments::error::Failure;
+use rehearsal_experiments::text::{clean, counted, shown, why};
 use rehearsal_reports::index::{Index, Page, Run, Shelf, Sweep, Unreadable};
 use rehearsal_sim::sort::CompactSort;
 use serde_json::Value;
 
-use super::results::shown;
-use super::{Failure, latest, print, say, stored};
+use crate::files::is_stdout;
+use crate::{latest, stored};
 
 /// Results lie at most so many folders deep.
 const MOST_DEEP: usize = 8;
@@ -26,7 +28,7 @@ const MATRICES: &str = "matrix-";
 const SWEEPS: &str = "sweep-";
 
 /// Everything found below a folder; `base` leads from the page to that folder, as a link.
-pub(crate) fn look(folder: &Path, base: &str) -> Result<Index, Failure> {
+pub fn look(folder: &Path, base: &str) -> Result<Index, Failure> {
     let mut survey = Survey { top: folder, base, shelves: BTreeMap::new(), found: Vec::new() };
     survey.walk()?;
     Ok(Index { shelves: survey.shelves.into_values().collect(), unreadable: survey.found })
@@ -86,7 +88,7 @@ impl Survey<'_> {
             let listing = match Listing::of(&folder) {
                 Ok(listing) => listing,
                 Err(error) => {
-                    self.unreadable(&folder, say::why(&error));
+                    self.unreadable(&folder, why(&error));
                     continue;
                 }
             };
@@ -219,8 +221,52 @@ fn begins(name: &OsStr, start: &str) -> bool {
     name.as_encoded_bytes().starts_with(start.as_bytes())
 }
 
+/// The way from a page to a folder, as the beginning of a link: `../results/`.
+pub fn link_prefix(file: &Path, folder: &Path) -> Result<String, Failure> {
+    if is_stdout(file) {
+        return Ok(String::new());
+    }
+    let parent = file.parent().filter(|parent| !parent.as_os_str().is_empty());
+    let from = parent.unwrap_or(Path::new(".")).canonicalize().map_err(|error| {
+        Failure::new(
+            format!("cannot write {}: {}", shown(file), why(&error)),
+            "create its folder first, or choose another --out FILE",
+        )
+    })?;
+    let to = folder.canonicalize().map_err(|error| {
+        Failure::new(
+            format!("cannot read {}: {}", shown(folder), why(&error)),
+            "pass another folder",
+        )
+    })?;
+    relative(&from, &to).ok_or_else(|| {
+        Failure::new(
+            format!("there is no relative path from {} to {}", shown(&from), shown(&to)),
+            "choose an --out FILE on the same drive",
+        )
+    })
+}
+
+/// How to get from one folder to another, both absolute; `None` between drives.
+fn relative(from: &Path, to: &Path) -> Option<String> {
+    let (from, to): (Vec<Component>, Vec<Component>) =
+        (from.components().collect(), to.components().collect());
+    let shared = from.iter().zip(&to).take_while(|(a, b)| a == b).count();
+    let absolute =
+        |parts: &[Component]| parts.iter().any(|part| !matches!(part, Component::Normal(_)));
+    if absolute(&from[shared..]) || absolute(&to[shared..]) {
+        return None;
+    }
+    let mut link = "../".repeat(from.len() - shared);
+    for part in &to[shared..] {
+        link += &part_of_link(part.as_os_str());
+        link.push('/');
+    }
+    Some(link)
+}
+
 /// A folder's name as a part of a link: whatever is no plain letter is written as its bytes.
-pub(crate) fn part_of_link(name: &OsStr) -> String {
+fn part_of_link(name: &OsStr) -> String {
     let mut link = String::new();
     for byte in name.as_encoded_bytes() {
         if byte.is_ascii_alphanumeric() || b"-_.~".contains(byte) {
@@ -233,12 +279,12 @@ pub(crate) fn part_of_link(name: &OsStr) -> String {
 }
 
 fn numbers(file: &Path) -> Result<serde_json::Map<String, Value>, String> {
-    let text = rehearsal_scenarios::text::read_file(file, MAX_SUMMARY)
-        .map_err(|error| say::why(&error))?;
+    let text =
+        rehearsal_scenarios::text::read_file(file, MAX_SUMMARY).map_err(|error| why(&error))?;
     match serde_json::from_str(&text) {
         Ok(Value::Object(numbers)) => Ok(numbers),
         Ok(_) => Err("it is not a JSON object".to_owned()),
-        Err(error) => Err(format!("it is not valid JSON: {}", say::clean(&error.to_string()))),
+        Err(error) => Err(format!("it is not valid JSON: {}", clean(&error.to_string()))),
     }
 }
 
@@ -251,8 +297,7 @@ fn matrix(page: &mut Page, told: &serde_json::Map<String, Value>) {
     page.scenario = told.get("scenario").and_then(Value::as_str).unwrap_or("").to_owned();
     page.seeds = told.get("seeds").map(seeds).unwrap_or_default();
     if !keys.is_empty() {
-        page.what =
-            format!("{}: {}", print::counted(points.len() as u64, "point"), keys.join(", "));
+        page.what = format!("{}: {}", counted(points.len() as u64, "point"), keys.join(", "));
     }
     tally(page, &points);
 }
@@ -298,6 +343,15 @@ fn seeds(value: &Value) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn ways_between_folders() {
+        let way = |from: &str, to: &str| relative(Path::new(from), Path::new(to)).unwrap();
+        assert_eq!(way("/a/b", "/a/b"), "");
+        assert_eq!(way("/a", "/a/b c/d"), "b%20c/d/");
+        assert_eq!(way("/a/x/y", "/a/b"), "../../b/");
+        assert_eq!(relative(Path::new("a"), Path::new("/a")), None);
+    }
 
     #[test]
     fn links_have_no_odd_letters() {

@@ -4,10 +4,10 @@ use std::path::{Path, PathBuf};
 
 use clap::ArgMatches;
 use rehearsal_scenarios::text;
+use rehearsal_store::files::{check_not_input, probe_output};
+use rehearsal_store::overwrite::{Kind, check_distinct, is_same_file, resolve};
 use toml::de::DeTable;
 
-use super::{Kind, check_distinct, is_same_file, resolve};
-use crate::cli::results::{check_not_input, probe_output};
 use crate::cli::{Failure, hunt};
 
 /// Maximum size of a scenario whose references are followed, in bytes.

@@ -3,36 +3,36 @@
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
-use std::io::{self, ErrorKind, Write as _};
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
 
-use rehearsal_experiments::files::sync_folder_of;
+use rehearsal_experiments::error::Failure;
 use rehearsal_experiments::host::Host;
-pub(crate) use rehearsal_experiments::text::shown;
+use rehearsal_experiments::text::{clean, shown, why};
+use rehearsal_formats::Written;
 use rehearsal_reports::{Replay, Reproduce};
 use rehearsal_scenarios::Drawn;
 use rehearsal_sim::record::{Check, Head, Record};
 use serde::Serialize;
 
-use super::overwrite::{self, Kind};
-use super::{Failure, interrupt, latest, options, say, stored, trace};
-use crate::formats::Written;
+use crate::files::{hold, probe_folder, unique};
+use crate::overwrite::{self, Kind};
+use crate::{latest, stored};
 
 /// The most keys for which `--history` writes a history per key.
 const MAX_KEY_HISTORIES: usize = 1_000;
 /// The page in each result folder.
-pub(crate) const PAGE: &str = "report.html";
+pub const PAGE: &str = "report.html";
 /// The scenario that a swarm drew, as a file that can be run.
-pub(crate) const DRAWN: &str = "drawn.toml";
+pub const DRAWN: &str = "drawn.toml";
 /// The smallest scenario that fails like a run, as a file that can be run.
-pub(crate) const MINIMAL: &str = "minimal.toml";
+pub const MINIMAL: &str = "minimal.toml";
 /// The longest name of a folder, in bytes; systems allow 255.
 const LONGEST_NAME: usize = 120;
 
 /// The one JSON object that `--json` prints and `run.json` holds.
 #[derive(Serialize)]
-pub(crate) struct Output<'a> {
+struct Output<'a> {
     #[serde(flatten)]
     head: Head,
     headline: String,
@@ -50,23 +50,25 @@ struct Checks {
 }
 
 /// The results of a run on disk.
-pub(crate) struct Results {
-    pub(crate) report: PathBuf,
+#[non_exhaustive]
+pub struct Results {
+    /// The path of the page.
+    pub report: PathBuf,
     /// The line that runs the smallest scenario that fails the same, if one was found before.
-    pub(crate) minimal: Option<String>,
+    pub minimal: Option<String>,
     /// The JSON object, as `run.json` holds it.
-    pub(crate) json: String,
+    pub json: String,
 }
 
 /// Where the results of a scenario go: `<out>/<topic>-<name>`.
-pub(crate) struct Shelf {
+pub struct Shelf {
     folder: PathBuf,
 }
 
 impl Shelf {
     /// The shelf of a scenario below `out`. Says at once, and not after a long run, when nothing
     /// can be written there.
-    pub(crate) fn below(out: &Path, name: &str) -> Result<Shelf, Failure> {
+    pub fn below(out: &Path, name: &str) -> Result<Shelf, Failure> {
         let shelf = Shelf { folder: out.join(folder_name(name)) };
         probe_folder(&shelf.folder).map_err(|error| shelf.unwritable(&error))?;
         let latest = shelf.folder.join("latest");
@@ -81,12 +83,12 @@ impl Shelf {
     }
 
     /// Where everything about the scenario goes.
-    pub(crate) fn folder(&self) -> &Path {
+    pub fn folder(&self) -> &Path {
         &self.folder
     }
 
     /// Where the smallest scenario that fails like a run lies, beside the results of that run.
-    pub(crate) fn minimal(&self, head: &Head) -> PathBuf {
+    pub fn minimal(&self, head: &Head) -> PathBuf {
         self.folder.join(self.leaf(head)).join(MINIMAL)
     }
 
@@ -108,20 +110,19 @@ impl Shelf {
     }
 
     /// Writes the results of a run into a folder of its own, and lets `latest` point there.
-    pub(crate) fn put(
+    /// `reproduce` builds the commands from the path of the minimal scenario, if one is stored.
+    pub fn put(
         &self,
         record: &Record,
         drawn: Option<&Drawn>,
         host: Host,
-        reproduce: &str,
+        reproduce: impl FnOnce(Option<&Path>) -> Reproduce,
     ) -> Result<Results, Failure> {
         let leaf = self.leaf(&record.head);
         // What was found by `shrink` belongs to the same run, and stays.
         let minimal = self.folder.join(&leaf).join(MINIMAL);
         let smallest = std::fs::read(&minimal).ok();
-        let minimal = smallest.as_ref().map(|_| run_line(&minimal));
-        let by_hand = trace::again(reproduce, "replay");
-        let reproduce = Reproduce { run: reproduce.to_owned(), minimal, replay: by_hand };
+        let reproduce = reproduce(smallest.is_some().then_some(&minimal));
         let replay = Replay::of(record);
         let page = rehearsal_reports::report_with(record, &reproduce, &replay);
         let mut files = vec![
@@ -157,19 +158,15 @@ impl Shelf {
         names.extend(files.iter().map(|(name, _)| *name).chain(["run.json"]));
         let json = json(record, &names, host);
         files.push(("run.json", format!("{json}\n").into_bytes()));
-        interrupt::hold(|| self.write(&leaf, &files)).map_err(|error| self.unwritable(&error))?;
+        hold(|| self.write(&leaf, &files)).map_err(|error| self.unwritable(&error))?;
         let report = self.folder.join(leaf).join(PAGE);
         Ok(Results { report, json, minimal: reproduce.minimal })
     }
 
     /// Writes a page over many runs, with what belongs to it, into the folder `leaf`, and lets
     /// `latest` point there; gives back where the page is.
-    pub(crate) fn put_page(
-        &self,
-        leaf: &str,
-        files: &[(&str, Vec<u8>)],
-    ) -> Result<PathBuf, Failure> {
-        interrupt::hold(|| self.write(leaf, files)).map_err(|error| self.unwritable(&error))?;
+    pub fn put_page(&self, leaf: &str, files: &[(&str, Vec<u8>)]) -> Result<PathBuf, Failure> {
+        hold(|| self.write(leaf, files)).map_err(|error| self.unwritable(&error))?;
         Ok(self.folder.join(leaf).join(PAGE))
     }
 
@@ -193,7 +190,7 @@ impl Shelf {
             ErrorKind::NotADirectory | ErrorKind::AlreadyExists => {
                 "part of the path is not a folder".to_owned()
             }
-            _ => say::why(error),
+            _ => why(error),
         };
         Failure::new(
             format!("cannot write results to {}: {why}", shown(&self.folder)),
@@ -212,102 +209,8 @@ fn folder_name(name: &str) -> String {
     if folder.is_empty() { "scenario".to_owned() } else { folder }
 }
 
-/// Puts one file in place, all of it or nothing, and for good.
-pub(crate) fn put_file(path: &Path, text: impl AsRef<[u8]>) -> Result<(), Failure> {
-    if is_stdout(path) {
-        return say::out(&String::from_utf8_lossy(text.as_ref()));
-    }
-    let write = || write_file(path, text.as_ref());
-    // A pipe may wait for its reader for ever, and an interrupt must not.
-    let written = if replaced(path).is_some() { interrupt::hold(write) } else { write() };
-    written.map_err(|error| unwritable_file(path, &error))
-}
-
-/// Checks that a folder can be created or written to, without creating it.
-pub(crate) fn probe_folder(folder: &Path) -> io::Result<()> {
-    let existing = folder.ancestors().find(|folder| folder.symlink_metadata().is_ok());
-    let probe = existing.unwrap_or(Path::new(".")).join(format!(".probe.tmp-{}", unique()));
-    interrupt::hold(|| std::fs::create_dir(&probe).and_then(|()| std::fs::remove_dir(&probe)))
-}
-
-/// Checks in advance that an output of this kind can be written to `path`.
-pub(crate) fn probe_output(path: &Path, kind: Kind) -> Result<(), Failure> {
-    if !is_stdout(path) {
-        overwrite::check(path, kind).map_err(|error| unwritable_file(path, &error))?;
-    }
-    probe_file(path, &[])
-}
-
-/// Fails if writing to `path` would replace one of the inputs.
-pub(crate) fn check_not_input(path: &Path, inputs: &[&Path]) -> Result<(), Failure> {
-    if replaced(path).is_some() && inputs.iter().any(|input| overwrite::is_same_file(input, path)) {
-        return Err(Failure::new(
-            format!("{} is an input and would be overwritten", shown(path)),
-            "choose another output path",
-        ));
-    }
-    Ok(())
-}
-
-/// Checks in advance that `path` is writable and is not one of the inputs.
-pub(crate) fn probe_file(path: &Path, inputs: &[&Path]) -> Result<(), Failure> {
-    if path.is_dir() {
-        return Err(unwritable_file(path, &ErrorKind::IsADirectory.into()));
-    }
-    let Some(file) = replaced(path) else { return Ok(()) };
-    check_not_input(path, inputs)?;
-    let aside = aside(&file);
-    let probe = || {
-        std::fs::File::create_new(&aside)?;
-        std::fs::remove_file(&aside)
-    };
-    interrupt::hold(probe).map_err(|error| unwritable_file(path, &error))
-}
-
-/// Whether a path is standard output, which may be a file that others write to as well, or a link to it.
-pub(crate) fn is_stdout(path: &Path) -> bool {
-    let stdout = Path::new("/dev/stdout");
-    path.as_os_str() == "-"
-        || path == stdout
-        || path.read_link().is_ok_and(|target| target == stdout)
-}
-
-/// The file that is replaced when a path is written to: where that is a link, what it leads to.
-/// `None` for what is written through: devices, pipes, links that lead to nothing yet.
-fn replaced(path: &Path) -> Option<PathBuf> {
-    match path.symlink_metadata() {
-        _ if is_stdout(path) => None,
-        Ok(found) if !found.is_file() => path.canonicalize().ok().filter(|file| file.is_file()),
-        _ => Some(path.to_owned()),
-    }
-}
-
-fn aside(path: &Path) -> PathBuf {
-    path.with_file_name(format!(".file.tmp-{}", unique()))
-}
-
-fn unwritable_file(path: &Path, error: &io::Error) -> Failure {
-    let (why, help) = match error.kind() {
-        ErrorKind::NotFound => ("its folder does not exist".to_owned(), "create the folder first"),
-        _ => (say::why(error), "choose another output path"),
-    };
-    Failure::new(format!("cannot write {}: {why}", shown(path)), help)
-}
-
-/// The command line that runs a scenario file.
-pub(crate) fn run_line(file: &Path) -> String {
-    let bin = super::bin::option().map_or_else(String::new, |option| format!(" {option}"));
-    format!("{} run {}{bin}", options::program(), options::file(&file.display().to_string()))
-}
-
-/// Distinct for every call of every process on this machine.
-fn unique() -> String {
-    static CALLS: AtomicU64 = AtomicU64::new(0);
-    format!("{}-{}", std::process::id(), CALLS.fetch_add(1, Ordering::Relaxed))
-}
-
 /// The JSON object of a run.
-pub(crate) fn json(record: &Record, files: &BTreeSet<&str>, host: Host) -> String {
+fn json(record: &Record, files: &BTreeSet<&str>, host: Host) -> String {
     let head = &record.head;
     let metrics = head.counters().map(|(name, value)| (name.to_owned().into(), value)).collect();
     let output = Output {
@@ -322,29 +225,6 @@ pub(crate) fn json(record: &Record, files: &BTreeSet<&str>, host: Host) -> Strin
         host,
     };
     serde_json::to_string(&output).expect("a record is plain data")
-}
-
-/// Writes a file atomically and durably, unless that would replace a file of another kind.
-pub(crate) fn write_file(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    if is_stdout(path) {
-        return io::stdout().write_all(bytes);
-    }
-    let Some(path) = replaced(path) else {
-        let through = std::fs::OpenOptions::new().append(true).create(true).open(path);
-        return through?.write_all(bytes);
-    };
-    overwrite::check_content(&path, bytes)?;
-    let aside = aside(&path);
-    let write = || {
-        let mut file = std::fs::File::create_new(&aside)?;
-        file.write_all(bytes)?;
-        file.sync_all()?;
-        std::fs::rename(&aside, &path)
-    };
-    write().inspect_err(|_| {
-        let _ = std::fs::remove_file(&aside);
-    })?;
-    sync_folder_of(&path)
 }
 
 /// Renames the staging folder to `folder`. If that exists, moves the changed files into it and keeps
@@ -367,7 +247,7 @@ fn publish(staging: &Path, folder: &Path, files: &[(&str, Vec<u8>)]) -> io::Resu
             false => overwrite::check_content(&path, bytes),
         };
         checked.map_err(|error| {
-            io::Error::other(format!("cannot replace {}: {}", shown(&path), say::why(&error)))
+            io::Error::other(format!("cannot replace {}: {}", shown(&path), why(&error)))
         })?;
         changed.push(name);
     }
@@ -388,7 +268,7 @@ fn trace_text(record: &Record) -> String {
         let node = row.node.map_or("-", |id| record.nodes[id as usize].name.as_str());
         let at = rehearsal_sim::time::SimTime(row.at_ns);
         let (kind, address, says) = (row.kind.name(), row.address(), row.text());
-        let _ = write!(text, "{at} {node:<8} {kind:<9} {address} {}", say::clean(&says));
+        let _ = write!(text, "{at} {node:<8} {kind:<9} {address} {}", clean(&says));
         text.truncate(text.trim_end().len());
         text.push('\n');
     }

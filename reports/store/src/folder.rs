@@ -1,0 +1,72 @@
+//! Finds and identifies the result folder that a path refers to.
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use rehearsal_experiments::error::Failure;
+use rehearsal_experiments::text::{shown, why};
+use rehearsal_reports::export::{self, ExportedPlot};
+
+use crate::{latest, stored};
+
+/// The folder that was meant: a record stands for its folder, and `latest` for what it points to,
+/// where it is a file as well.
+pub fn resolve(named: &Path) -> Result<PathBuf, Failure> {
+    let found = match named.metadata() {
+        Ok(found) => found,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {
+            return Err(match fs::read_link(named) {
+                Ok(target) => Failure::new(
+                    format!("{} points to {}, which does not exist", shown(named), shown(&target)),
+                    "pass another run folder",
+                ),
+                Err(_) => Failure::new(
+                    format!("there is no folder {}", shown(named)),
+                    "pass a run folder, like results/raft-leader-crash/latest, or a parent folder",
+                ),
+            });
+        }
+        Err(error) => {
+            return Err(Failure::new(
+                format!("cannot read {}: {}", shown(named), why(&error)),
+                "pass another folder",
+            ));
+        }
+    };
+    if found.is_dir() {
+        return Ok(named.to_owned());
+    }
+    if named.file_name().is_some_and(|name| name == stored::NAME) {
+        let parent = named.parent().filter(|parent| !parent.as_os_str().is_empty());
+        return Ok(parent.unwrap_or(Path::new(".")).to_owned());
+    }
+    if named.file_name().is_some_and(|name| name == "latest") {
+        let folder = latest::read_file(named).map(|leaf| named.with_file_name(leaf));
+        if let Some(folder) = folder.filter(|folder| folder.is_dir()) {
+            return Ok(folder);
+        }
+    }
+    Err(Failure::new(
+        format!("{} is a file", shown(named)),
+        "pass a run folder, or a parent folder",
+    ))
+}
+
+/// Describes a result folder of many runs. It has no records, so its page cannot be regenerated.
+pub fn multi_run_kind(folder: &Path) -> Option<&'static str> {
+    let kinds = [
+        ("matrix.json", "the results of a matrix"),
+        ("compare.json", "a comparison"),
+        ("sweep.json", "a sweep"),
+    ];
+    kinds.into_iter().find(|(file, _)| folder.join(file).is_file()).map(|(_, kind)| kind)
+}
+
+/// The plots of one result folder.
+pub fn plots(folder: &Path) -> Result<Vec<ExportedPlot>, Failure> {
+    let [record, plots] = [stored::NAME, stored::PLOTS].map(|name| folder.join(name));
+    if multi_run_kind(folder).is_some() {
+        return stored::read_plots(&plots).map_err(|flaw| flaw.into_failure(&plots));
+    }
+    Ok(export::run(&stored::read(&record).map_err(|flaw| flaw.into_failure(&record))?.record))
+}
