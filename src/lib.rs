@@ -63,7 +63,6 @@
 pub mod cli;
 #[cfg(feature = "prop")]
 pub mod prop;
-pub mod trials;
 
 #[doc(inline)]
 pub use rehearsal_experiments::{
@@ -79,6 +78,7 @@ pub use rehearsal_protocols as protocols;
 pub use rehearsal_reports as reports;
 pub use rehearsal_scenarios as scenarios;
 pub use rehearsal_sim as sim;
+pub use rehearsal_trials as trials;
 
 #[cfg(test)]
 mod tests;
