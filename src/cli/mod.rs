@@ -146,7 +146,7 @@ pub fn main(catalog: &[Entry]) -> ! {
 /// single scenario.
 type BeforeRun = fn(&str, usize);
 
-/// [`main`] with a hook. Unstable: public only for the `rehearsal` binary.
+/// [`main`] with a hook. Unstable: kept for programs that already call it.
 #[doc(hidden)]
 pub fn main_with_hook(catalog: &[Entry], before_run: BeforeRun) -> ! {
     let exit = execute(catalog, std::env::args_os().collect(), before_run);
