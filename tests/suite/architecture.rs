@@ -45,6 +45,17 @@ fn lower_layers_do_not_import_the_engine() {
     }
 }
 
+#[test]
+fn the_store_and_the_formats_do_not_print() {
+    let prints = |line: &str| {
+        ["print!(", "println!(", "io::stdout", "io::stderr"].iter().any(|call| line.contains(call))
+    };
+    assert!(prints("eprintln!(\"{error}\");") && !prints("if is_stdout(path) {"));
+    for (path, source) in ["reports/store/src", "sim/formats/src"].into_iter().flat_map(sources) {
+        assert_eq!(code(&source).find(|(_, line)| prints(line)), None, "{path} prints");
+    }
+}
+
 /// The histogram uses `num-traits` (see `packages.rs`), so it must not feed back into a run.
 #[test]
 fn only_the_metrics_use_hdrhistogram() {

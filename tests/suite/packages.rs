@@ -46,8 +46,12 @@ fn published() -> Vec<Value> {
 /// Whether one of our crates may depend on another, even in tests. Names are without `rehearsal-`.
 fn may_depend(from: &str, to: &str) -> bool {
     match (from, to) {
-        ("rehearsal", _) | (_, "core" | "test-support") | ("sim", "check") => true,
-        ("core" | "check", _) => false,
+        ("rehearsal", _) | (_, "core" | "test-support") | ("sim" | "formats", "check") => true,
+        ("core" | "check" | "formats", _) => false,
+        ("trials", "protocols" | "scenarios") => true,
+        // Its tests store a run of `ping`.
+        ("store", "protocols-basics") => true,
+        ("store", "experiments" | "formats" | "reports" | "scenarios") => true,
         (_, "sim") | ("experiments", "scenarios") => true,
         _ => from.starts_with("protocols") && to.starts_with("protocols-"),
     }
@@ -56,6 +60,7 @@ fn may_depend(from: &str, to: &str) -> bool {
 #[test]
 fn dependencies_run_one_way() {
     assert!(!may_depend("experiments", "protocols-basics") && !may_depend("check", "sim"));
+    assert!(!may_depend("formats", "sim") && !may_depend("reports", "store"));
     let name = |of: &Value| of["name"].as_str().unwrap().replace("rehearsal-", "");
     for package in published() {
         let dependencies = package["dependencies"].as_array().unwrap();
@@ -69,6 +74,21 @@ fn dependencies_run_one_way() {
 #[test]
 fn library_users_do_not_compile_the_command_line() {
     assert_unreachable("-p rehearsal-experiments -e normal", "clap ctrlc indicatif maud plotters");
+}
+
+#[test]
+fn checking_a_history_needs_only_the_checkers() {
+    let arguments = "-p rehearsal-formats -e normal";
+    assert_unreachable(arguments, "clap");
+    let ours = tree(arguments).into_iter().filter(|name| name.starts_with("rehearsal"));
+    assert_eq!(Vec::from_iter(ours), ["rehearsal-check", "rehearsal-core"]);
+}
+
+#[test]
+fn the_store_needs_no_protocol_and_no_command_line() {
+    // Every protocol family depends on `common`.
+    let banned = "clap ctrlc indicatif rehearsal-nodes rehearsal-protocols-common";
+    assert_unreachable("-p rehearsal-store -e normal", banned);
 }
 
 #[test]
