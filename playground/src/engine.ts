@@ -1,9 +1,21 @@
-// Calls a WebAssembly module. These three imports are its only access to the outside.
+// Calls a WebAssembly module. The three `host` imports are its only access to the outside.
 
 import type { Reply, Request } from "./messages";
 
 /** Serves a request synchronously. Throws if the module traps, after which it must not be used again. */
 export type Engine = (request: Request | null, onReply: (reply: Reply) => void) => void;
+
+/** plotters links wasm-bindgen to measure text in a page. The reports never call that code, but its imports must exist. */
+function unusedImports(module: WebAssembly.Module): WebAssembly.Imports {
+  const imports: WebAssembly.Imports = {};
+  for (const { module: from, name } of WebAssembly.Module.imports(module)) {
+    if (!from.startsWith("__wbindgen")) continue;
+    (imports[from] ??= {})[name] = (): never => {
+      throw new Error(`the module called ${name}, which the playground does not provide`);
+    };
+  }
+  return imports;
+}
 
 export async function instantiate(module: WebAssembly.Module): Promise<Engine> {
   let input: Uint8Array;
@@ -15,7 +27,7 @@ export async function instantiate(module: WebAssembly.Module): Promise<Engine> {
     read_request: (address: number): void => bytes(address, input.length).set(input),
     send_message: (address: number, length: number): void => listener(JSON.parse(new TextDecoder().decode(bytes(address, length))) as Reply),
   };
-  const { exports } = await WebAssembly.instantiate(module, { host });
+  const { exports } = await WebAssembly.instantiate(module, { ...unusedImports(module), host });
   const { memory, main } = exports as { memory: WebAssembly.Memory; main: () => void };
   return (request, onReply) => {
     input = new TextEncoder().encode(JSON.stringify(request));

@@ -154,13 +154,7 @@ fn an_even_load_has_a_ratio_of_one() {
 fn slight_backpressure_does_not_fill_its_lane() {
     let place = with_job();
     place.run_line("run job.toml --export out").exits(0);
-    // The top of a lane is at y = 4.
-    let is_full = |plot: &str| {
-        let svg = place.read(&format!("out/{plot}.svg"));
-        let paths = svg.split(" d=\"").skip(1).map(|rest| rest.split_once('"').unwrap().0);
-        paths
-            .flat_map(|path| path.split(|c: char| !c.is_ascii_digit() && c != '.'))
-            .any(|number| number == "4")
-    };
+    // The top of a lane is at y = 4, and series are drawn in tenths of a unit.
+    let is_full = |plot: &str| place.read(&format!("out/{plot}.svg")).contains(",40 ");
     assert!(is_full("watermark-lag") && !is_full("backpressure"));
 }

@@ -109,6 +109,14 @@ fn nothing_needs_a_c_compiler() {
     }
 }
 
+/// The default features of plotters load system fonts through C libraries.
+#[test]
+fn plotters_needs_only_its_svg_backend() {
+    let arguments = "-p rehearsal -e normal";
+    assert!(tree(arguments).contains("plotters-svg"));
+    assert_unreachable(arguments, "ab_glyph font-kit image plotters-bitmap");
+}
+
 /// The float functions of `num-traits` change when any crate in the build enables its `std` feature.
 #[test]
 fn only_the_histogram_reaches_num_traits() {

@@ -1,12 +1,7 @@
-//! Axes: scales, ticks, grid lines and titles.
+//! Axes: scales, ticks, labels and titles.
 
-use maud::{Markup, html};
-
-use super::{FONT, GRID, Pen, Quantity, WIDTH, paragraph, text};
-use crate::format::{self, px, text_width};
-
-const TITLE_FONT: f64 = 15.0;
-const GRID_LINE: Pen = Pen::solid(GRID, 1.0);
+use super::Quantity;
+use crate::format;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Scale {
@@ -21,19 +16,10 @@ pub(crate) struct Axis {
     pub(super) quantity: Quantity,
     /// The quantity in the unit of the tick labels.
     displayed: Quantity,
-    lo: f64,
-    hi: f64,
+    pub(super) lo: f64,
+    pub(super) hi: f64,
     scale: Scale,
-    ticks: Vec<f64>,
-}
-
-/// The edges of a plot area.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Area {
-    pub(super) left: f64,
-    pub(super) right: f64,
-    pub(super) top: f64,
-    pub(super) bottom: f64,
+    pub(super) ticks: Vec<f64>,
 }
 
 impl Axis {
@@ -108,6 +94,12 @@ impl Axis {
         Axis { displayed: quantity.clone(), quantity, lo: 50.0, hi, scale: Scale::Nines, ticks }
     }
 
+    /// A linear axis from zero that has no ticks and is not drawn.
+    pub(super) fn bare(hi: f64) -> Axis {
+        let (quantity, ticks) = (Quantity::new("", ""), Vec::new());
+        Axis { displayed: quantity.clone(), quantity, lo: 0.0, hi, scale: Scale::Linear, ticks }
+    }
+
     /// Extends both ends without adding ticks.
     pub(crate) fn padded(self, margin: f64) -> Axis {
         Axis { lo: self.lo - margin, hi: self.hi + margin, ..self }
@@ -128,56 +120,14 @@ impl Axis {
         from + (at - lo) / (hi - lo).max(f64::MIN_POSITIVE) * (to - from)
     }
 
-    fn label(&self, tick: f64) -> String {
+    pub(super) fn label(&self, tick: f64) -> String {
         format::tick(tick / self.displayed.scale)
     }
 
-    fn title(&self) -> String {
+    pub(super) fn title(&self) -> String {
         let Quantity { name, unit, .. } = &self.displayed;
         let title = if unit == "count" { name.clone() } else { self.displayed.heading() };
         if self.is_log() { title + ", log scale" } else { title }
-    }
-
-    /// Draws the axis below the area. Also returns the lower edge of its title.
-    pub(super) fn draw_below(&self, area: Area) -> (Markup, f64) {
-        let Area { left, right, top, bottom } = area;
-        let mut occupied = f64::MIN;
-        let mut tick = |value: f64| {
-            let (x, label) = (self.between(value, left, right), self.label(value));
-            let half = text_width(&label, FONT) / 2.0;
-            let fits = x - half > occupied && x + half < WIDTH;
-            if fits {
-                occupied = x + half;
-            }
-            html! {
-                (GRID_LINE.line((x, top), (x, bottom + 4.0)))
-                @if fits { (text((x, bottom + 20.0), FONT, "middle", &label)) }
-            }
-        };
-        let (middle, mut end) = (f64::midpoint(left, right), bottom + 25.0);
-        let drawn = html! {
-            @for value in &self.ticks { (tick(*value)) }
-            (Pen::THIN.line((left, bottom), (right, bottom)))
-            (paragraph(middle, &mut end, right - left, TITLE_FONT, "middle", &self.title()))
-        };
-        (drawn, end + 4.0)
-    }
-
-    /// Draws the axis to the left of the area.
-    pub(super) fn draw_left(&self, area: Area) -> Markup {
-        let Area { left, right, top, bottom } = area;
-        let title = self.title();
-        let size = libm::floor((bottom - top + 40.0) / text_width(&title, 1.0)).min(TITLE_FONT);
-        html! {
-            @for value in &self.ticks {
-                @let y = self.between(*value, bottom, top);
-                (GRID_LINE.line((left - 4.0, y), (right, y)))
-                (text((left - 9.0, y + 5.0), FONT, "end", &self.label(*value)))
-            }
-            g transform=(format!("translate(22 {}) rotate(-90)", px(f64::midpoint(top, bottom)))) {
-                (text((0.0, 0.0), size, "middle", &title))
-            }
-        }
     }
 }
 

@@ -1,13 +1,15 @@
 //! Horizontal bar charts, which have room for long category names.
 
-use maud::{Markup, html};
+use maud::html;
 
-use super::axis::{Area, Axis};
+use super::axis::Axis;
+use super::canvas::{Area, Canvas, layer};
 use super::legend::Legend;
 use super::table::Table;
-use super::{BLUE, Chart, Color, FONT, INK, Pen, Quantity, WIDTH, X0, bar, paragraph, text};
+use super::{BLUE, Chart, Color, FONT, INK, Pen, Quantity, WIDTH, X0, paragraph, text};
 use crate::format::{text_width, wrap};
 
+const TOP: f64 = 6.0;
 /// Longer labels are wrapped.
 const MAX_LABEL_WIDTH: f64 = 320.0;
 
@@ -36,34 +38,45 @@ pub(crate) fn axis(quantity: Quantity, bars: &[Bar]) -> Axis {
 pub(crate) fn draw(category: &str, axis: &Axis, bars: &[Bar], range: Option<[&str; 2]>) -> Chart {
     let widest = bars.iter().map(|bar| text_width(&bar.label, FONT)).fold(0.0, f64::max);
     let (left, right) = ((widest.min(MAX_LABEL_WIDTH) + 16.0).max(X0), WIDTH - 96.0);
-    let x = |value: f64| axis.between(value, left, right);
     let pitch = (280.0 / bars.len() as f64).clamp(20.0, 56.0);
+    let label_height =
+        |bar: &Bar| wrap(&bar.label, MAX_LABEL_WIDTH, FONT).len() as f64 * FONT * 1.3;
+    let row_height = |bar: &Bar| pitch.max(label_height(bar) + 4.0);
+    let total: f64 = bars.iter().map(row_height).sum();
+    let area = Area { left, right, top: TOP, bottom: TOP + total };
+    let canvas = Canvas { x: axis, y: &Axis::bare(total), area };
+    let (mut shapes, mut labels, mut top) = (Vec::new(), Vec::new(), TOP);
+    for bar in bars {
+        let middle = top + row_height(bar) / 2.0;
+        let (y, half) = (area.bottom - middle, pitch * 0.32);
+        shapes.push(canvas.bar([(0.0, y - half), (bar.value, y + half)], 0.0, bar.color));
+        if let Some([low, high]) = bar.range {
+            shapes.push(canvas.line(&[(low, y), (high, y)], Pen::solid(INK, 2.0)));
+        }
+        let mut label_top = middle - label_height(bar) / 2.0;
+        labels.push(html! {
+            (paragraph(left - 10.0, &mut label_top, MAX_LABEL_WIDTH, FONT, "end", &bar.label))
+            (text((right + 10.0, middle + 5.0), FONT, "start", &axis.quantity.format(bar.value)))
+        });
+        top += row_height(bar);
+    }
+    shapes.push(canvas.line(&[(0.0, 0.0), (0.0, total)], Pen::THIN));
+    let (axes, height) = canvas.axes();
+    let shapes = layer(&html! { @for shape in shapes { (shape) } });
+    let body = html! { (axes) (shapes) @for label in labels { (label) } };
+    Chart { body, height, legend: Legend::default(), table: table(category, axis, bars, range) }
+}
+
+fn table(category: &str, axis: &Axis, bars: &[Bar], range: Option<[&str; 2]>) -> Table {
     let quantity = &axis.quantity;
     let mut table = Table::new(&[category, &quantity.heading()]);
     table.headings.extend(range.iter().flatten().map(|name| quantity.heading_for(name)));
-    let (mut rows, mut bottom) = (Vec::<Markup>::new(), 6.0);
-    for row in bars {
-        let label_height = wrap(&row.label, MAX_LABEL_WIDTH, FONT).len() as f64 * FONT * 1.3;
-        let height = pitch.max(label_height + 4.0);
-        let middle = bottom + height / 2.0;
-        let mut label_top = middle - label_height / 2.0;
-        rows.push(html! {
-            (paragraph(left - 10.0, &mut label_top, MAX_LABEL_WIDTH, FONT, "end", &row.label))
-            (bar([x(0.0), x(row.value)], middle, pitch * 0.64, row.color, ""))
-            @if let Some([low, high]) = row.range {
-                (Pen::solid(INK, 2.0).line((x(low), middle), (x(high), middle)))
-            }
-            (text((right + 10.0, middle + 5.0), FONT, "start", &quantity.format(row.value)))
-        });
-        bottom += height;
-        let mut cells = vec![row.label.as_str().into(), quantity.cell(row.value)];
+    for bar in bars {
+        let mut cells = vec![bar.label.as_str().into(), quantity.cell(bar.value)];
         if range.is_some() {
-            cells.extend(row.range.unwrap_or([f64::NAN; 2]).map(|end| quantity.cell(end)));
+            cells.extend(bar.range.unwrap_or([f64::NAN; 2]).map(|end| quantity.cell(end)));
         }
         table.rows.push(cells);
     }
-    let (grid, height) = axis.draw_below(Area { left, right, top: 6.0, bottom });
-    let zero = Pen::THIN.line((x(0.0), 6.0), (x(0.0), bottom));
-    let body = html! { (grid) @for row in rows { (row) } (zero) };
-    Chart { body, height, legend: Legend::default(), table }
+    table
 }

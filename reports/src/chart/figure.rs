@@ -4,7 +4,7 @@ use maud::{Markup, html};
 
 use super::legend::Legend;
 use super::table::Table;
-use super::{FONT, INK, PAPER, SOFT, WIDTH, paragraph};
+use super::{FONT, FONT_FAMILY, INK, PAPER, SOFT, WIDTH, paragraph};
 use crate::format::px;
 
 const MARGIN: f64 = 12.0;
@@ -73,7 +73,7 @@ impl Figure {
         html! {
             svg xmlns="http://www.w3.org/2000/svg" class="chart" role="img" aria-label=(self.title)
                 viewBox=(format!("0 0 {WIDTH} {}", px(height))) width=(WIDTH) height=(px(height)) {
-                g font-family="Arial, Helvetica, sans-serif" fill=(INK) { (content) }
+                g font-family=(FONT_FAMILY) fill=(INK) { (content) }
             }
         }
     }

@@ -2,10 +2,12 @@
 
 use maud::{Markup, html};
 
+use super::axis::{Axis, real};
+use super::canvas::{self, Area, Canvas};
 use super::legend::Legend;
 use super::table::Table;
 use super::timeline::Timeline;
-use super::{Chart, Pen, Quantity, SMALL, X0, X1, paragraph, polyline, text};
+use super::{Chart, Pen, Quantity, SMALL, X0, X1, paragraph, text};
 use crate::format::{px, text_width};
 
 /// The height of each of `count` lanes.
@@ -41,7 +43,7 @@ pub(crate) fn stack(
         drawn
     };
     let content = html! { @for (name, content) in lanes { (lane(name, content)) } };
-    timeline.frame(timeline.area(y - top + 4.0), &content, legend, table)
+    timeline.frame(&Axis::bare(1.0), timeline.area(y - top + 4.0), &content, legend, table)
 }
 
 /// A lane of stacked areas.
@@ -75,15 +77,12 @@ pub(crate) fn areas(
     // A small fraction of one task must not fill its lane.
     let max = if layers[0].unit == "tasks" { max.max(1.0) } else { max };
     let (height, time) = (height(lanes.len()), Quantity::time());
-    let start = |bucket: usize| bucket_ns.saturating_mul(bucket as u64);
-    let outline = |values: &[f64]| {
-        let mut corners = vec![(X0, height)];
-        for (bucket, value) in values.iter().enumerate() {
-            let y = height - value / max * (height - 4.0);
-            corners.extend([bucket, bucket + 1].map(|edge| (timeline.x(start(edge)), y)));
-        }
-        corners.push((timeline.x(start(values.len())), height));
-        polyline(&corners)
+    let area = Area { left: X0, right: X1, top: 4.0, bottom: height };
+    let canvas = Canvas { x: &timeline.axis, y: &Axis::bare(max), area };
+    let start = |bucket: usize| real(bucket_ns.saturating_mul(bucket as u64));
+    let steps = |values: Vec<f64>| -> Vec<(f64, f64)> {
+        let step = |(bucket, value)| [(start(bucket), value), (start(bucket + 1), value)];
+        values.into_iter().enumerate().flat_map(step).collect()
     };
     let (mut legend, mut table) = (Legend::default(), Table::new(&["Series", &time.heading()]));
     for (index, layer) in layers.iter().enumerate() {
@@ -93,17 +92,20 @@ pub(crate) fn areas(
     let mut drawn = Vec::new();
     for lane in lanes {
         for bucket in 0..lane.sums(0).len() {
-            let mut row = vec![lane.name.into(), time.cell(start(bucket) as f64)];
+            let mut row = vec![lane.name.into(), time.cell(start(bucket))];
             let values = lane.layers.iter().map(|layer| layer.get(bucket).copied().unwrap_or(0.0));
             row.extend(values.zip(layers).map(|(value, layer)| layer.cell(value)));
             table.rows.push(row);
         }
         let peak = format!("max {}", layers[0].format(lane.peak()));
-        let content = html! {
-            (Pen::solid(super::GREY, 0.5).line((X0, height), (X1, height)))
+        let shapes = html! {
+            (canvas.line(&[(0.0, 0.0), (timeline.axis.hi, 0.0)], Pen::solid(super::GREY, 0.5)))
             @for index in (0..layers.len()).rev() {
-                path d=(outline(&lane.sums(index + 1))) fill=(Pen::nth(index).color) {}
+                (canvas.area_under(&steps(lane.sums(index + 1)), Pen::nth(index).color))
             }
+        };
+        let content = html! {
+            (canvas::layer(&shapes))
             (text((X1 + 4.0, height - 4.0), SMALL - 0.5, "start", &peak))
         };
         drawn.push((lane.name, content));

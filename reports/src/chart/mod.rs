@@ -1,11 +1,15 @@
 //! The chart types. Each turns data into a [`Figure`], which can be shown on a page or exported.
 //!
+//! plotters draws the axes, grids and series (see `canvas`). The shapes in this module are for
+//! annotations: fault bands, status lanes, legends and diagrams.
+//!
 //! Charts are styled with SVG presentation attributes alone, because slide software ignores CSS.
 //! Pages map the colours to their theme.
 
 pub(crate) mod axis;
 mod bands;
 pub(crate) mod bars;
+mod canvas;
 mod figure;
 pub(crate) mod graph;
 pub(crate) mod lanes;
@@ -28,6 +32,7 @@ pub(crate) const WIDTH: f64 = 820.0;
 pub(crate) const X0: f64 = 88.0;
 /// Right edge of the plot area in all time plots, so that their axes line up.
 pub(crate) const X1: f64 = 734.0;
+const FONT_FAMILY: &str = "Arial, Helvetica, sans-serif";
 pub(crate) const FONT: f64 = 14.0;
 /// Font size within lanes.
 pub(crate) const SMALL: f64 = 11.5;
@@ -55,38 +60,44 @@ pub(crate) const MAX_SERIES: usize = 7;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Pen {
     pub(crate) color: Color,
-    dash: Option<&'static str>,
+    /// Alternating lengths of dashes and gaps; empty for a solid line.
+    dash: &'static [u8],
     width: f64,
 }
 
 impl Pen {
     /// For reference lines.
     pub(crate) const THIN: Pen = Pen::solid(INK, 1.0);
-    const DASHED: Pen = Pen { dash: Some("4 3"), ..Pen::THIN };
+    const DASHED: Pen = Pen { dash: &[4, 3], ..Pen::THIN };
 
     pub(crate) const fn solid(color: Color, width: f64) -> Pen {
-        Pen { color, dash: None, width }
+        Pen { color, dash: &[], width }
     }
 
     /// The style of the series with this index.
     pub(crate) fn nth(index: usize) -> Pen {
-        let styles: [_; MAX_SERIES] = [
-            (BLUE, None),
-            (VERMILION, Some("7 3")),
-            (GREEN, Some("2 2")),
-            (PURPLE, Some("9 3 2 3")),
-            (ORANGE, Some("5 2")),
-            (SKY, Some("2 4")),
-            (UMBER, Some("12 3")),
+        let styles: [(Color, &[u8]); MAX_SERIES] = [
+            (BLUE, &[]),
+            (VERMILION, &[7, 3]),
+            (GREEN, &[2, 2]),
+            (PURPLE, &[9, 3, 2, 3]),
+            (ORANGE, &[5, 2]),
+            (SKY, &[2, 4]),
+            (UMBER, &[12, 3]),
         ];
         let (color, dash) = styles[index % MAX_SERIES];
-        Pen { color, dash, width: if dash.is_none() { 2.5 } else { 2.0 } }
+        Pen { color, dash, width: if dash.is_empty() { 2.5 } else { 2.0 } }
+    }
+
+    fn dash_array(self, scale: f64) -> Option<String> {
+        let lengths = self.dash.iter().map(|length| px(f64::from(*length) * scale));
+        lengths.reduce(|all, length| all + " " + &length)
     }
 
     pub(crate) fn path(self, path: &str) -> Markup {
         html! {
             path d=(path) fill="none" stroke=(self.color) stroke-width=(self.width)
-                stroke-dasharray=[self.dash] stroke-linejoin="round" {}
+                stroke-dasharray=[self.dash_array(1.0)] stroke-linejoin="round" {}
         }
     }
 
@@ -95,14 +106,11 @@ impl Pen {
     }
 }
 
-/// SVG path data through the points, without those that lie within a horizontal segment.
+/// SVG path data through the points.
 fn polyline(points: &[(f64, f64)]) -> String {
     let mut path = String::new();
-    for (index, (x, y)) in points.iter().enumerate() {
-        let is_level = |other: usize| points.get(other).is_some_and(|other| other.1 == *y);
-        if index == 0 || !is_level(index - 1) || !is_level(index + 1) {
-            path += &format!("{}{} {}", if index == 0 { 'M' } else { 'L' }, px(*x), px(*y));
-        }
+    for (x, y) in points {
+        path += &format!("{}{} {}", if path.is_empty() { 'M' } else { 'L' }, px(*x), px(*y));
     }
     path
 }
@@ -143,7 +151,8 @@ pub(crate) fn theme() -> String {
         (PAPER, "paper"),
     ];
     let rules = colors.map(|(color, name)| {
-        let rule = |key| format!(".chart [{key}=\"{color}\"] {{ {key}: var(--{name}); }}\n");
+        // plotters writes colours in upper case.
+        let rule = |key| format!(".chart [{key}=\"{color}\" i] {{ {key}: var(--{name}); }}\n");
         rule("fill") + &rule("stroke")
     });
     rules.concat()

@@ -3,8 +3,9 @@
 use maud::{Markup, html};
 use rehearsal_sim::record::{FaultBand, Record, StageChange, Violation, ViolationKind};
 
-use super::axis::{Area, Axis, real};
+use super::axis::{Axis, real};
 use super::bands::Bands;
+use super::canvas::{Area, Canvas};
 use super::legend::Legend;
 use super::table::Table;
 use super::{Chart, Pen, SMALL, X0, X1, text};
@@ -44,16 +45,17 @@ impl Timeline<'_> {
 
     pub(super) fn frame(
         &self,
+        y: &Axis,
         area: Area,
         content: &Markup,
         legend: Legend,
         table: Table,
     ) -> Chart {
-        let (axis, height) = self.axis.draw_below(area);
+        let (axes, height) = Canvas { x: &self.axis, y, area }.axes();
         let body = html! {
             (self.bands.draw_bands(area.bottom))
             // The replay uses this attribute to position the cursor line below.
-            g data-from-zero=(format!("{X0} {X1}")) { (axis) }
+            g data-from-zero=(format!("{X0} {X1}")) { (axes) }
             (content)
             line class="shared-cursor" y1=(px(area.top)) y2=(px(area.bottom)) stroke-opacity="0.4" {
                 title { "Replay position" }

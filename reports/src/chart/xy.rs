@@ -2,11 +2,12 @@
 
 use maud::{Markup, html};
 
-use super::axis::{Area, Axis};
+use super::axis::Axis;
+use super::canvas::{Area, Canvas, layer};
 use super::legend::Legend;
 use super::table::Table;
 use super::timeline::Timeline;
-use super::{Chart, Color, INK, PAPER, Pen, WIDTH, X0, bar, polyline};
+use super::{Chart, INK, Pen, WIDTH, X0};
 use crate::format::px;
 
 /// With its title and caption, a chart of this height fills a 16:9 slide.
@@ -83,8 +84,7 @@ pub(crate) fn y_values(series: &[Series]) -> Vec<f64> {
 pub(crate) fn over_time(timeline: &Timeline<'_>, y: &Axis, series: &[Series]) -> Chart {
     let plot = Plot { x: &timeline.axis, y, series, flag: "" };
     let area = timeline.area(TIME_PLOT_HEIGHT);
-    let content = html! { (y.draw_left(area)) (plot.content(area)) };
-    timeline.frame(area, &content, plot.legend(), plot.table())
+    timeline.frame(y, area, &plot.content(area), plot.legend(), plot.table())
 }
 
 pub(crate) struct Plot<'a> {
@@ -98,41 +98,44 @@ pub(crate) struct Plot<'a> {
 impl Plot<'_> {
     pub(crate) fn draw(&self) -> Chart {
         let area = Area { left: X0, right: WIDTH - 36.0, top: 12.0, bottom: 12.0 + HEIGHT };
-        let (axis, height) = self.x.draw_below(area);
-        let body = html! { (axis) (self.y.draw_left(area)) (self.content(area)) };
+        let (axes, height) = Canvas { x: self.x, y: self.y, area }.axes();
+        let body = html! { (axes) (self.content(area)) };
         Chart { body, height, legend: self.legend(), table: self.table() }
     }
 
     fn content(&self, area: Area) -> Markup {
-        let Area { left, right, top, bottom } = area;
-        let at = |x: f64, y: f64| (self.x.between(x, left, right), self.y.between(y, bottom, top));
-        html! {
-            (Pen::THIN.path(&polyline(&[(left, top), (left, bottom), (right, bottom)])))
+        let canvas = Canvas { x: self.x, y: self.y, area };
+        layer(&html! {
             @for series in self.series {
-                @for segment in series.segments() { (draw_segment(series, segment, &at)) }
+                @for segment in series.segments() { (draw_segment(&canvas, series, segment)) }
             }
             @for series in self.series.iter().filter(|series| series.has_markers()) {
                 @for point in &series.points {
                     g {
                         title { (series.name) " " (self.y.quantity.format(point.y)) }
-                        (marker(at(point.x, point.y), series.pen.color, point.flagged))
+                        (canvas.marker((point.x, point.y), series.pen.color, point.flagged))
                     }
                 }
             }
-        }
+        })
     }
 
     fn legend(&self) -> Legend {
+        let (axis, area) =
+            (Axis::bare(1.0), Area { left: 0.0, right: 28.0, top: 0.0, bottom: 0.0 });
+        let canvas = Canvas { x: &axis, y: &axis, area };
+        let centred =
+            |shapes: &Markup| html! { g transform="translate(-14 0)" { (layer(shapes)) } };
         let mut legend = Legend::default();
         for series in self.series.iter().filter(|series| !series.points.is_empty()) {
             let symbol = html! {
-                @if series.style != Style::Markers { (series.pen.line((-14.0, 0.0), (14.0, 0.0))) }
-                @if series.has_markers() { (marker((0.0, 0.0), series.pen.color, false)) }
+                @if series.style != Style::Markers { (canvas.line(&[(0.0, 0.0), (1.0, 0.0)], series.pen)) }
+                @if series.has_markers() { (canvas.marker((0.5, 0.0), series.pen.color, false)) }
             };
-            legend.add(&series.name, symbol);
+            legend.add(&series.name, centred(&symbol));
         }
         if points(self.series).any(|point| point.flagged) {
-            legend.add(self.flag, marker((6.0, 0.0), INK, true));
+            legend.add(self.flag, centred(&canvas.marker((0.7, 0.0), INK, true)));
         }
         legend
     }
@@ -164,27 +167,29 @@ fn select<T, const N: usize>(columns: [T; N], used: [bool; N]) -> Vec<T> {
     columns.into_iter().zip(used).filter_map(|(column, used)| used.then_some(column)).collect()
 }
 
-fn draw_segment(series: &Series, points: &[Point], at: &dyn Fn(f64, f64) -> (f64, f64)) -> Markup {
+fn draw_segment(canvas: &Canvas<'_>, series: &Series, points: &[Point]) -> Markup {
     let color = series.pen.color;
-    let outline = |y: fn(&Point) -> Option<f64>| {
-        let ends = |point: &Point| y(point).map(|y| [at(point.x, y), at(point.end, y)]);
+    let outline = |y: fn(&Point) -> Option<f64>| -> Vec<(f64, f64)> {
+        let ends = |point: &Point| y(point).map(|y| [(point.x, y), (point.end, y)]);
         let mut corners: Vec<_> = points.iter().filter_map(ends).flatten().collect();
         corners.dedup();
         corners
     };
     match series.style {
         Style::Histogram => html! {
+            // A single outlier among many samples must stay visible.
+            @let lowest = canvas.y.hi * 2.0 / HEIGHT;
             @for point in points.iter().filter(|point| point.y > 0.0) {
-                @let ((left, top), (right, bottom)) = (at(point.x, point.y), at(point.end, 0.0));
-                // A single outlier among many samples must stay visible.
-                @let height = (bottom - top).max(2.0);
-                (bar([left + 0.5, right - 0.5], bottom - height / 2.0, height, color, &px(point.y)))
+                g {
+                    title { (px(point.y)) }
+                    (canvas.bar([(point.x, 0.0), (point.end, point.y.max(lowest))], 0.5, color))
+                }
             }
         },
         Style::Markers => html! {
             @for point in points {
                 @if let Some([low, high]) = point.range {
-                    (Pen::solid(color, 1.5).line(at(point.x, low), at(point.x, high)))
+                    (canvas.line(&[(point.x, low), (point.x, high)], Pen::solid(color, 1.5)))
                 }
             }
         },
@@ -194,14 +199,9 @@ fn draw_segment(series: &Series, points: &[Point], at: &dyn Fn(f64, f64) -> (f64
             // A dash pattern would hide an isolated step.
             let pen = if points.len() == 1 { Pen::solid(color, 3.0) } else { series.pen };
             html! {
-                @if !band.is_empty() { path d=(polyline(&band)) fill=(color) fill-opacity="0.15" {} }
-                (pen.path(&polyline(&outline(|point| Some(point.y)))))
+                @if !band.is_empty() { (canvas.band(&band, color)) }
+                (canvas.line(&outline(|point| Some(point.y)), pen))
             }
         }
     }
-}
-
-fn marker((x, y): (f64, f64), color: Color, hollow: bool) -> Markup {
-    let (radius, fill) = if hollow { (5.5, PAPER) } else { (3.0, color) };
-    html! { circle cx=(px(x)) cy=(px(y)) r=(radius) fill=(fill) stroke=(color) stroke-width="2" {} }
 }

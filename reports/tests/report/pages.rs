@@ -114,10 +114,10 @@ fn bands_begin_and_end_with_their_faults() {
 }
 
 fn bands_match(tags: &[Tag], faults: &[FaultBand], end: u64) {
-    // The plotting area, from the ticks at 0 s and 20 s.
+    // The plotting area, from the ticks at 0 s and 20 s, which are in tenths of a unit.
     let tick = |text: &str| {
         let is_it = |tag: &&Tag| tag.text == text && tag.attributes["text-anchor"] == "middle";
-        number(tags.iter().find(is_it).unwrap(), "x")
+        number(tags.iter().find(is_it).unwrap(), "x") / 10.0
     };
     let (x0, x1) = (tick("0"), tick("20"));
     #[expect(clippy::cast_precision_loss, reason = "pixels")]
