@@ -18,7 +18,8 @@
 //! [`shrink`] minimizes a failing scenario, `prop` (a feature) generates scenarios, and
 //! [`assert_linearizable!`] checks any history. `docs/tutorials/adding-a-protocol.md` walks through
 //! a whole protocol. These items, [`authoring`] and the [`prelude`] come from [`rehearsal_experiments`],
-//! which has a short example and builds without the bundled protocols and the command line.
+//! which has a short example. With `default-features = false`, this crate builds only them, [`sim`] and
+//! [`scenarios`].
 //!
 //! ```
 //! let scenario = r#"
@@ -60,6 +61,7 @@
 
 #![deny(missing_docs)]
 
+#[cfg(feature = "full")]
 pub mod cli;
 #[cfg(feature = "prop")]
 pub mod prop;
@@ -72,12 +74,17 @@ pub use rehearsal_experiments::{
 
 #[doc(inline)]
 pub use rehearsal_experiments::exhaustive;
+#[cfg(feature = "full")]
 pub use rehearsal_formats as formats;
+#[cfg(feature = "full")]
 pub use rehearsal_nodes as nodes;
+#[cfg(feature = "full")]
 pub use rehearsal_protocols as protocols;
+#[cfg(feature = "full")]
 pub use rehearsal_reports as reports;
 pub use rehearsal_scenarios as scenarios;
 pub use rehearsal_sim as sim;
+#[cfg(feature = "full")]
 pub use rehearsal_trials as trials;
 
 #[cfg(test)]

@@ -541,9 +541,7 @@ impl Standing {
     pub(crate) fn is(self, other: Standing) -> bool {
         self.epoch == other.epoch
             && self.rank.len() == other.rank.len()
-            && (self.rank.is_empty()
-                || std::ptr::eq(self.rank, other.rank)
-                || self.rank == other.rank)
+            && (self.rank.is_empty() || self.rank == other.rank)
     }
 }
 

@@ -77,6 +77,21 @@ fn library_users_do_not_compile_the_command_line() {
 }
 
 #[test]
+fn without_default_features_only_a_protocol_test_is_built() {
+    let names = |flags: &str| -> BTreeSet<String> {
+        let tree = cargo(&format!("tree --locked -p rehearsal -e normal --prefix none {flags}"));
+        tree.lines().filter_map(|line| line.split(' ').next()).map(str::to_owned).collect()
+    };
+    let (lean, full) = (names("--no-default-features --features prop"), names("--features prop"));
+    assert!(lean.contains("proptest") && lean.contains("rehearsal-experiments"));
+    let optional =
+        "clap csv fs4 maud md5 plotters statrs time rehearsal-formats rehearsal-protocols";
+    for name in optional.split(' ') {
+        assert!(full.contains(name) && !lean.contains(name), "{name}");
+    }
+}
+
+#[test]
 fn checking_a_history_needs_only_the_checkers() {
     let arguments = "-p rehearsal-formats -e normal";
     assert_unreachable(arguments, "clap");
@@ -124,16 +139,19 @@ fn only_the_histogram_reaches_num_traits() {
     assert_eq!(Vec::from_iter(users), ["hdrhistogram"]);
 }
 
-/// Otherwise a dev-dependency has enabled a feature, and the tests rebuild everything that uses it.
+/// A dev-dependency that enables a feature makes the tests rebuild everything that uses it. Only `prop`
+/// is worth that, because it keeps proptest out of the first build.
 #[test]
-fn the_tests_reuse_the_build_of_the_program() {
+fn the_tests_reuse_the_build_of_the_engine_and_the_protocols() {
     let features = |edges| {
         cargo(&format!("tree --locked --prefix none --no-dedupe -f {{p}}:{{f}} -e {edges}"))
     };
     let (program, tests) = (features("normal,build"), features("normal,build,dev"));
+    assert!(!program.contains("proptest") && tests.contains("proptest"));
     let tests: BTreeSet<&str> = tests.lines().collect();
-    let rebuilt: BTreeSet<&str> = program.lines().filter(|line| !tests.contains(line)).collect();
-    assert!(rebuilt.is_empty(), "the tests enable other features of {rebuilt:#?}");
+    let rebuilt = program.lines().filter(|line| !tests.contains(line));
+    let rebuilt: BTreeSet<&str> = rebuilt.filter_map(|line| line.split(' ').next()).collect();
+    assert_eq!(Vec::from_iter(rebuilt), ["rehearsal", "rehearsal-experiments"]);
 }
 
 #[test]

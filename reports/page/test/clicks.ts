@@ -156,7 +156,7 @@ const narrow = await page.evaluate(() => {
   const { scrollWidth, clientWidth } = document.documentElement;
   const found = scrollWidth > clientWidth ? [`the page is ${scrollWidth} wide`] : [];
   for (const text of document.querySelectorAll<SVGTextElement>("svg.chart text")) {
-    const size = parseFloat(getComputedStyle(text).fontSize) * text.ownerSVGElement!.getScreenCTM()!.a;
+    const size = parseFloat(getComputedStyle(text).fontSize) * text.getScreenCTM()!.a;
     if (size < 8.5) found.push(`${size.toFixed(1)} px: ${text.textContent}`);
   }
   for (const cell of document.querySelectorAll("section:not(#replay) td")) {

@@ -206,7 +206,7 @@ fn own_syncs(nodes: &[PlannedNode]) -> Vec<Option<Sampler>> {
 
 /// What a node is working on.
 #[derive(Clone, Copy, Debug)]
-enum Occasion {
+pub(crate) enum Occasion {
     Boot,
     Message(NodeId, usize),
     Timer(usize),

@@ -8,9 +8,7 @@ impl Tally {
     /// The number of a name; `first` when there is none yet.
     #[inline]
     pub(crate) fn of(&mut self, name: &'static str, first: i64) -> &mut i64 {
-        // Equal literals nearly always share their storage, which spares comparing the bytes.
-        let is_equal = |known: &str| std::ptr::eq(known, name) || known == name;
-        let place = self.0.iter().position(|(known, _)| is_equal(known)).unwrap_or_else(|| {
+        let place = self.0.iter().position(|(known, _)| *known == name).unwrap_or_else(|| {
             self.0.push((name, first));
             self.0.len() - 1
         });
