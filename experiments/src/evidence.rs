@@ -10,16 +10,17 @@ use serde::{Deserialize, Serialize};
 /// cause that by chance, so a campaign needs evidence for each expectation in some run, not in all.
 /// An expected violation and a job's completion are required of every run.
 pub fn is_unexercised(head: &Head) -> bool {
-    let is_empty = |check: &Check| {
+    let is_empty = |index, check: &Check| {
         check.evidence.as_ref().is_some_and(|evidence| evidence.count == 0)
-            && !check.name.starts_with("violates ")
+            && head.property_to_violate(index).is_none()
     };
     let incomplete = [JobStatus::Failed, JobStatus::Unfinished].map(JobStatus::describe);
     head.verdict == Judgement::Inconclusive
         && head
             .expectation_checks()
             .iter()
-            .all(|check| check.status == CheckStatus::Holds || is_empty(check))
+            .enumerate()
+            .all(|(index, check)| check.status == CheckStatus::Holds || is_empty(index, check))
         && !head.expectations.iter().any(|one| incomplete.contains(&one.measured.as_str()))
 }
 

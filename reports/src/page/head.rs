@@ -25,8 +25,8 @@ pub(crate) fn verdict(record: &Record) -> Markup {
         has_warnings: !head.warnings().is_empty(),
     };
     // These have no entry in the section on violations.
-    let is_notable = |expect: &str, holds: Option<bool>| {
-        head.violations.is_empty() && (holds.is_none() || expect.starts_with("violates = "))
+    let is_notable = |index, holds: Option<bool>| {
+        head.violations.is_empty() && (holds.is_none() || head.property_to_violate(index).is_some())
     };
     html! {
         header {
@@ -34,7 +34,7 @@ pub(crate) fn verdict(record: &Record) -> Markup {
             @if let Some(why) = &head.legally_stuck {
                 p class="note stuck" { strong { "Stalled: " } (why) }
             }
-            @for one in head.expectations.iter().filter(|one| is_notable(&one.expect, one.holds)) {
+            @for (_, one) in (0..).zip(&head.expectations).filter(|(at, one)| is_notable(*at, one.holds)) {
                 p class="note" { code { (one.expect) } ": " (one.measured) }
             }
         }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use maud::{Markup, html};
 use rehearsal_sim::invariant::Evidence;
-use rehearsal_sim::record::{Head, Judgement};
+use rehearsal_sim::record::{Head, Judgement, Warning};
 
 use super::parts::{Headline, commands, scrollable};
 use crate::comparison::Failure;
@@ -70,7 +70,7 @@ impl Outcomes {
 
     /// The properties that runs violated as the scenario expects.
     pub(crate) fn expected_violations(&self) -> impl Iterator<Item = &str> {
-        self.warnings.keys().filter_map(|text| text.strip_suffix(" violated, as expected"))
+        self.warnings.keys().filter_map(|text| Warning::expected_violation(text))
     }
 
     /// Whether a property was exercised, and no run failed or violated it.

@@ -14,6 +14,8 @@ use super::{Head, Judgement};
 use crate::invariant::Evidence;
 
 const PREFIX: &str = "evidence.";
+/// Follows the property's name in the warning about an expected violation.
+const AS_EXPECTED: &str = " violated, as expected";
 
 pub(crate) type Metrics = BTreeMap<Cow<'static, str>, i64>;
 
@@ -60,6 +62,15 @@ pub struct Warning {
     pub count: Option<u64>,
 }
 
+impl Warning {
+    /// The property of a warning about an expected violation. Stored sweeps identify their warnings
+    /// only by [`Warning::text`].
+    #[doc(hidden)]
+    pub fn expected_violation(text: &str) -> Option<&str> {
+        text.strip_suffix(AS_EXPECTED)
+    }
+}
+
 impl fmt::Display for Warning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.text)?;
@@ -89,6 +100,11 @@ impl EvidenceWriter<'_> {
 
     pub(crate) fn expectation(&mut self, index: usize, evidence: &Evidence) {
         self.put("expectation|", &index.to_string(), &evidence.unit, evidence.count);
+    }
+
+    /// Stores that an expectation requires a violation of `property`.
+    pub(crate) fn violates(&mut self, index: usize, property: &str) {
+        self.put("violates|", &index.to_string(), property, 0);
     }
 
     /// Marks a property that did not hold, whether or not it counts as violated, or a key figure
@@ -195,8 +211,20 @@ impl Head {
 
     /// The properties that were violated as the scenario expects.
     pub fn expected_violations(&self) -> impl Iterator<Item = &str> {
-        let met = self.expectations.iter().filter(|measured| measured.holds == Some(true));
-        met.filter_map(|measured| measured.expect.strip_prefix("violates = \"")?.split('"').next())
+        let met = self.expectations.iter().enumerate().filter(|(_, one)| one.holds == Some(true));
+        met.filter_map(|(index, _)| self.property_to_violate(index))
+    }
+
+    /// If the entry of [`Head::expectations`] at `index` expects a violation, the property's name.
+    pub fn property_to_violate(&self, index: usize) -> Option<&str> {
+        let mut stored = self.stored("violates|").peekable();
+        if stored.peek().is_some() {
+            return stored
+                .find(|(of, ..)| of.parse() == Ok(index))
+                .map(|(_, property, _)| property);
+        }
+        // Records of version 0.1.0 have only the expectation's text.
+        self.expectations.get(index)?.expect.strip_prefix("violates = \"")?.split('"').next()
     }
 
     /// Everything that qualifies the verdict, the most important first.
@@ -206,7 +234,7 @@ impl Head {
             all.push(Warning { text: text.to_owned(), count: (count > 0).then_some(count) });
         };
         for property in self.expected_violations() {
-            add(&format!("{property} violated, as expected"), 0);
+            add(&format!("{property}{AS_EXPECTED}"), 0);
         }
         if self.operations.called > 0 && self.operations.ok == 0 {
             add("no operation succeeded", 0);

@@ -192,6 +192,11 @@ impl<'a> dyn Engine<'a> + '_ {
         for (index, finding) in findings.iter().enumerate() {
             writer.expectation(index, &finding.evidence);
         }
+        for (index, expectation) in self.plan().expectations.iter().enumerate() {
+            if let Expect::Violates(property) = &expectation.expect {
+                writer.violates(index, property);
+            }
+        }
         for (index, warning) in run.warnings.iter().enumerate() {
             writer.warning(index, warning);
         }
