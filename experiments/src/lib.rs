@@ -161,7 +161,7 @@ pub mod prelude {
     pub use rehearsal_sim::check::check_promises;
     pub use rehearsal_sim::effects::Effects;
     pub use rehearsal_sim::history::{CallId, History};
-    pub use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note};
+    pub use rehearsal_sim::invariant::{Breach, Cluster, EventRef, Invariant, Monitor, Note};
     pub use rehearsal_sim::law::{Law, Sampler};
     pub use rehearsal_sim::plan::{Plan, Watch};
     pub use rehearsal_sim::protocol::{

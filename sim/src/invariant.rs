@@ -3,6 +3,7 @@
 use std::any::Any;
 use std::borrow::Cow;
 use std::cell::{Ref, RefCell};
+use std::cmp::Ordering;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::rc::Rc;
@@ -44,6 +45,15 @@ pub trait Monitor<E> {
     /// # Errors
     /// If this event violates the property.
     fn read(&mut self, note: &Note<'_, E>) -> Result<(), Breach>;
+
+    /// The earlier events behind the breach that [`Monitor::read`] or [`Monitor::finish`] has just
+    /// returned, such as the first of two conflicting votes. The causal chain shows them with their
+    /// causes. It always shows the event that was being read.
+    ///
+    /// If none is cited, the chain shows the earlier events that are closest to the violating one.
+    fn cited_events(&self) -> Vec<EventRef> {
+        Vec::new()
+    }
 
     /// Called when a node's process stops, for measurements such as detection time. Exhaustive search
     /// does not call it, so violations must not depend on it.
@@ -140,6 +150,10 @@ impl<E, F: Fn(&E) -> bool, M: Monitor<E>> Monitor<E> for Counted<F, M> {
         self.monitor.read(note)
     }
 
+    fn cited_events(&self) -> Vec<EventRef> {
+        self.monitor.cited_events()
+    }
+
     fn crashed(&mut self, node: NodeId, at: SimTime) {
         self.monitor.crashed(node, at);
     }
@@ -168,6 +182,53 @@ pub struct Note<'a, E> {
     pub node: NodeId,
     /// The event.
     pub event: &'a E,
+}
+
+impl<E> Note<'_, E> {
+    /// A reference to this event, which an invariant can store and cite later.
+    #[inline]
+    pub fn reference(&self) -> EventRef {
+        EventRef(self.nth)
+    }
+}
+
+/// Refers to an event of a run, for [`Monitor::cited_events`] and
+/// [`Checked::citing`](crate::authoring::Checked::citing). The default refers to no event.
+///
+/// All references compare equal and hash nothing. They can therefore be part of an invariant's state
+/// without keeping exhaustive search from merging equal states. Compare [`EventRef::nth`] instead.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct EventRef(u64);
+
+impl EventRef {
+    /// The event's [`Note::nth`], or 0 for no event.
+    pub fn nth(self) -> u64 {
+        self.0
+    }
+}
+
+impl PartialEq for EventRef {
+    fn eq(&self, _: &EventRef) -> bool {
+        true
+    }
+}
+
+impl Eq for EventRef {}
+
+impl PartialOrd for EventRef {
+    fn partial_cmp(&self, other: &EventRef) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Ord for EventRef {
+    fn cmp(&self, _: &EventRef) -> Ordering {
+        Ordering::Equal
+    }
+}
+
+impl Hash for EventRef {
+    fn hash<H: Hasher>(&self, _: &mut H) {}
 }
 
 /// An invariant violation reported by a [`Monitor`].

@@ -387,6 +387,16 @@ pub trait Protocol: Sized + Debug + 'static {
     /// Describes the node's state for traces, scripts and the replay. Called only on demand.
     fn view(&self, _view: &mut View) {}
 
+    /// Formats an event for traces and causal chains. A protocol that shares its event type with
+    /// others can use its own terms here, such as `ballot` for `term`. Start with the variant's name.
+    /// Scripts always print an event with `Debug`.
+    ///
+    /// # Errors
+    /// If the formatter fails.
+    fn fmt_event(event: &Self::Event, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        Debug::fmt(event, f)
+    }
+
     /// Describes the missing quorum if the live nodes and links cannot make progress. Returns
     /// `None` if progress is expected.
     fn missing_quorum(_reach: &Reach<'_, Self>) -> Option<String> {

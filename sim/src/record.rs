@@ -16,8 +16,8 @@ use serde::{Deserialize, Serialize};
 
 pub use evidence::{Check, CheckStatus, KeyFigure, Warning};
 pub(crate) use evidence::{EvidenceWriter, Metrics};
+pub(crate) use trace::{Citation, NewRow, Part};
 pub use trace::{FieldChange, Row, RowKind, Trace, TraceRow};
-pub(crate) use trace::{NewRow, Part};
 
 use crate::check::Explanation;
 use crate::history::ToldHistory;

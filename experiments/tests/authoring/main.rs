@@ -1,5 +1,6 @@
 //! The authoring API and the scenario generators.
 
+mod citations;
 #[cfg(feature = "prop")]
 mod generators;
 mod helpers;

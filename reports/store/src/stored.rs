@@ -212,6 +212,7 @@ fn window(record: &Record) -> (Trace, String) {
         .filter(|(index, row)| kept.contains(index) || chain.contains(&row.id) || row.is_fault());
     let mut stored: Trace = rows.map(|(_, row)| row.to_row()).collect();
     (stored.omitted, stored.window) = (trace.omitted, trace.window.clone());
+    stored.copy_citations(trace);
     (stored, sentence)
 }
 

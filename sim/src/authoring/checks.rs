@@ -4,7 +4,7 @@ use std::hash::{Hash, Hasher};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use crate::catalog::PropertyInfo;
-use crate::invariant::{Evidence, Note};
+use crate::invariant::{EventRef, Evidence, Note};
 use crate::protocol::{NodeId, Protocol};
 
 /// The result of evaluating an invariant once.
@@ -21,6 +21,28 @@ pub enum Checked {
     Counted(&'static str),
     /// A violation, in one sentence. A [`NodeId`] formatted with `{:?}` is reported by name.
     Violated(String),
+    /// A violation with the earlier events behind it. [`Checked::citing`] creates it.
+    #[non_exhaustive]
+    ViolatedAfter {
+        /// As in [`Checked::Violated`].
+        message: String,
+        /// The events that the causal chain shows.
+        events: Vec<EventRef>,
+    },
+}
+
+impl Checked {
+    /// If this is a violation, cites the earlier events behind it for the causal chain:
+    /// `holds!(value == first, "...").citing([first_event])`.
+    pub fn citing(self, events: impl IntoIterator<Item = EventRef>) -> Checked {
+        let (message, mut all) = match self {
+            Checked::Violated(message) => (message, Vec::new()),
+            Checked::ViolatedAfter { message, events } => (message, events),
+            other => return other,
+        };
+        all.extend(events);
+        Checked::ViolatedAfter { message, events: all }
+    }
 }
 
 /// Evaluates to [`Checked::Holds`] if the condition is true, and otherwise to [`Checked::Violated`] with
@@ -167,12 +189,12 @@ impl<P: Protocol> Checks<P> {
     }
 
     /// Evaluates the event invariants or, without an event, the state invariants. Returns the newly
-    /// violated ones with their messages.
+    /// violated ones with their messages and cited events.
     pub(crate) fn evaluate(
         &mut self,
         event: Option<&Note<'_, P::Event>>,
         cluster: &ClusterState<'_, P>,
-    ) -> Vec<(PropertyInfo, String)> {
+    ) -> Vec<(PropertyInfo, String, Vec<EventRef>)> {
         let mut violations = Vec::new();
         for check in self.0.iter_mut().filter(|check| !check.is_violated) {
             let result = catch_unwind(AssertUnwindSafe(|| check.closure.evaluate(event, cluster)));
@@ -181,14 +203,17 @@ impl<P: Protocol> Checks<P> {
                 let text = text.or(panic.downcast_ref().copied()).unwrap_or("no message");
                 Checked::Violated(format!("the invariant panicked: {text}"))
             });
-            check.evidence.count += u64::from(checked != Checked::Skipped);
+            check.evidence.count += u64::from(!matches!(checked, Checked::Skipped));
             if let Checked::Counted(metric) = checked {
                 check.counted = Some(metric);
             }
-            if let Checked::Violated(message) = checked {
-                check.is_violated = true;
-                violations.push((check.info, message));
-            }
+            let (message, events) = match checked {
+                Checked::Violated(message) => (message, Vec::new()),
+                Checked::ViolatedAfter { message, events } => (message, events),
+                _ => continue,
+            };
+            check.is_violated = true;
+            violations.push((check.info, message, events));
         }
         violations
     }

@@ -25,4 +25,5 @@ pub use services::register::{ReadWrite, RegisterService};
 pub use services::set::{self, SetService};
 
 pub use crate::check::model::{CounterOp, CounterReply, Keyed, QueueOp, QueueReply, RegisterReply};
+pub use crate::invariant::EventRef;
 pub use crate::{declare, holds, message};

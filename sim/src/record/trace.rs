@@ -3,6 +3,7 @@
 //! A row takes 40 bytes and its text once: the text of a message that arrives is that of the message
 //! that was sent. Rows are read through [`Row`], which borrows, or copied out as [`TraceRow`].
 
+mod citations;
 mod laws;
 mod stored;
 
@@ -13,6 +14,7 @@ use std::fmt::Write as _;
 
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::citations::Citation;
 pub(super) use self::laws::is_about_connection;
 
 /// What happened, step by step, in order.
@@ -32,6 +34,7 @@ pub struct Trace {
     pub omitted: u64,
     /// Which rows were kept, in a sentence; empty when the trace is whole.
     pub window: String,
+    pub(crate) citations: Vec<Citation>,
 }
 
 /// What a row of the trace tells.
@@ -284,11 +287,12 @@ impl Trace {
         let some = self.rows().skip(rows.start).take(rows.len()).map(|row| row.to_row());
         let mut trace: Trace = some.collect();
         (trace.omitted, trace.window) = (self.omitted, self.window.clone());
+        trace.copy_citations(self);
         trace
     }
 
     pub(crate) fn new(parts: Vec<Part>, streams: Vec<String>) -> Trace {
-        Trace { parts, streams, omitted: 0, window: String::new() }
+        Trace { parts, streams, ..Trace::default() }
     }
 }
 

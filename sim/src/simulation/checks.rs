@@ -61,6 +61,7 @@ pub(super) fn monitor<E: Kinds>(
         if let Err(breach) = watcher.monitor.read(note) {
             let (name, citation) = (watcher.invariant.name, watcher.invariant.citation);
             world.violate(name, ViolationKind::Safety, &breach.nodes, breach.message, citation);
+            world.cite(&watcher.monitor.cited_events());
             world.stopped = true;
         }
         if watcher.wakes_with & bit != 0 {

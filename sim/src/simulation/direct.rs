@@ -1,5 +1,7 @@
 //! Calls a protocol with its own types.
 
+use std::fmt;
+
 use super::checks::{self, Watcher};
 use super::host::{Checker, Context, Host, Input, Liveness, State, States};
 use super::script::Intervals;
@@ -117,8 +119,9 @@ impl<'a, P: Protocol> Direct<'a, P> {
     ) {
         let cluster =
             ClusterState { roles: &self.roles, config: self.versions.common.config, state };
-        for (property, message) in self.checks.evaluate(event, &cluster) {
+        for (property, message, cited) in self.checks.evaluate(event, &cluster) {
             checks::report(world, node, property, message);
+            world.cite(&cited);
         }
         self.checks.take_counted().for_each(|metric| world.count(metric, 1));
     }
@@ -192,6 +195,10 @@ impl<P: Protocol> Host<P> for Direct<'_, P> {
         }
     }
 
+    fn fmt_event(&self, event: &P::Event, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        P::fmt_event(event, f)
+    }
+
     #[inline(always)]
     fn checks_states(&self) -> bool {
         (const { P::CHECKS.is_some() }) && self.checks.reads_states()
@@ -250,6 +257,7 @@ impl<P: Protocol> Checker for Direct<'_, P> {
             {
                 let (name, citation) = (watcher.invariant.name, watcher.invariant.citation);
                 world.violate(name, kind, &breach.nodes, breach.message, citation);
+                world.cite(&watcher.monitor.cited_events());
             }
         }
         P::assess(self.versions.common.config, run);

@@ -4,7 +4,7 @@
 //! with static dispatch (`direct.rs`). One further `State` stands for any protocol, so that many
 //! protocols can share one copy (`erased.rs`).
 
-use std::fmt::Debug;
+use std::fmt::{self, Debug};
 
 use super::script::Intervals;
 use super::workload::Wish;
@@ -96,6 +96,8 @@ pub(crate) trait Host<P: State> {
 
     /// Passes an event to the invariants.
     fn note<'s>(&'s mut self, world: &mut World, note: &Note<'_, P::Event>, states: States<'s, P>);
+    /// See [`Protocol::fmt_event`](crate::protocol::Protocol::fmt_event).
+    fn fmt_event(&self, event: &P::Event, f: &mut fmt::Formatter<'_>) -> fmt::Result;
     /// Whether any invariant is evaluated after every step.
     fn checks_states(&self) -> bool;
     /// Evaluates those invariants after a step of `node`.

@@ -1,5 +1,7 @@
 //! Steps and their effects: the only place where a protocol's code is called.
 
+use std::fmt;
+
 use super::disk::Write;
 use super::event::Due;
 use super::host::{Host as _, Input, State};
@@ -476,14 +478,29 @@ impl<P: State> Simulation<'_, P> {
     pub(super) fn note(&mut self, id: NodeId, event: &P::Event) {
         let world = &mut self.world;
         world.digest(Tag::Note, u64::from(id.0), event.kind() as u64, 0);
-        world.trace_value(RowKind::Note, id, event);
-        if world.faults.triggers.is_set {
+        if world.is_observed {
+            self.trace_event(id, event);
+        }
+        if self.world.faults.triggers.is_set {
             self.engine().noted(event.kind(), id);
         }
         let world = &mut self.world;
         self.notes += 1;
         let note = Note { nth: self.notes, at: world.now, node: id, event };
         self.host.note(world, &note, &|id| self.nodes[id.index()].state.as_ref());
+    }
+
+    /// Adds the row of the next event.
+    #[cold]
+    #[inline(never)]
+    fn trace_event(&mut self, id: NodeId, event: &P::Event) {
+        let formatted = FormattedEvent::<P>(&*self.host, event);
+        // Scripts hold their expected output, so theirs must not change.
+        let text: &dyn fmt::Debug = if self.world.by_hand { event } else { &formatted };
+        self.world.trace_value(RowKind::Note, id, text);
+        if let Some(tracer) = &mut self.world.tracer {
+            tracer.mark_event(self.notes + 1);
+        }
     }
 
     /// Notices a change of what a node is.
@@ -509,5 +526,13 @@ impl<P: State> Simulation<'_, P> {
                 format!("{} in epoch {}", standing.rank, standing.epoch)
             });
         }
+    }
+}
+
+struct FormattedEvent<'a, 'h, P: State>(&'a P::Host<'h>, &'a P::Event);
+
+impl<P: State> fmt::Debug for FormattedEvent<'_, '_, P> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt_event(self.1, f)
     }
 }

@@ -1,5 +1,7 @@
 //! The bounded trace: whole when it fits, else a window around the first fault and the end.
 
+mod citations;
+
 use std::collections::BTreeMap;
 
 use super::causes::Causes;
@@ -18,6 +20,7 @@ pub(crate) struct Tracer {
     /// Where in `rows` the first fault stands.
     fault: Option<usize>,
     omitted: u64,
+    citations: citations::Citations,
     /// What leads to the rows to come.
     pub(crate) causes: Causes,
     /// What messages are called without their count, by link and kind.
@@ -37,6 +40,7 @@ impl Tracer {
             tail: None,
             fault: None,
             omitted: 0,
+            citations: citations::Citations::default(),
             causes: Causes::default(),
             streams: Vec::new(),
             known: BTreeMap::new(),
@@ -148,6 +152,7 @@ impl Tracer {
         let parts = std::iter::once(self.rows).chain(self.tail).collect();
         let mut trace = Trace::new(parts, self.streams);
         (trace.omitted, trace.window) = (self.omitted, window);
+        trace.citations = self.citations.violations;
         trace
     }
 }

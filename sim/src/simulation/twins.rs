@@ -58,7 +58,11 @@ fn lockstep<'a>(
     first.simulation.arrive_at_the_end();
     let mut record = finish(first.simulation, seed, watch);
     common.take(&mut record.trace.rows().map(|row| row.to_row()).collect());
-    record.trace = common.tracer.map(Tracer::finish).unwrap_or_default();
+    let mut trace = common.tracer.map(Tracer::finish).unwrap_or_default();
+    if !trace.is_empty() {
+        trace.copy_citations(&record.trace);
+    }
+    record.trace = trace;
     Ok(record)
 }
 

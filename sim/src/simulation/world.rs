@@ -348,6 +348,9 @@ impl World {
             citation: citation.to_owned(),
             explanation: None,
         });
+        if let Some(tracer) = &mut self.tracer {
+            tracer.mark_violation(property);
+        }
     }
 
     pub(crate) fn stands(&mut self, node: NodeId, health: Health, standing: Standing) {

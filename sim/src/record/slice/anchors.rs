@@ -1,20 +1,20 @@
 //! Finds the events or operations that a violation is about.
 
-use std::collections::BTreeSet;
-
-use super::terms::{Terms, tokens};
+use super::terms::Terms;
 use super::{Row, RowKind, Slice, ViolationKind, first_best};
 use crate::check::Bar;
 
 impl<'a> Slice<'a, '_> {
     pub(super) fn add_anchors(&mut self) {
         let violation = self.violation;
-        let detected = self.of_kind(RowKind::Violation).find(|row| {
-            row.at_ns == violation.at_ns && row.text().starts_with(&violation.property)
-        });
+        let citation = self.record.trace.citation(violation);
+        let detected = match citation {
+            Some(citation) => self.record.trace.row(citation.row),
+            None => self.legacy_violation_row(),
+        };
         match (detected, &violation.explanation) {
             _ if violation.kind == ViolationKind::Liveness => self.add_stall(),
-            (Some(detected), _) => self.add_conflict(detected),
+            (Some(detected), _) => self.add_conflict(detected, citation.map(|it| &it.events[..])),
             (None, Some(history)) => self.add_history(&history.bars),
             (None, None) => {}
         }
@@ -83,105 +83,9 @@ impl<'a> Slice<'a, '_> {
         let prefix = format!("{} ", call.text().split_once(':')?.0);
         self.of_kind(RowKind::Reply).find(|row| row.text().starts_with(&prefix))
     }
-
-    /// The step that broke an invariant, and the earlier events that it contradicts. A monitor's state
-    /// is opaque, so those events are identified by the values in the violation's message.
-    fn add_conflict(&mut self, detected: Row<'a>) {
-        self.add_chain(detected);
-        let trigger = self.cause(&detected).filter(|row| row.kind == RowKind::Note);
-        self.past.retain(|row| row.id < trigger.unwrap_or(detected).id);
-        let message = Terms::of(&self.violation.message);
-        for event in self.conflicting_events(&message, trigger) {
-            self.add_chain(event);
-        }
-        // An invariant over node states may involve nodes that emitted no event.
-        for node in self.key_nodes.clone() {
-            if self.rows.values().all(|row| row.node != Some(node) || *row == detected) {
-                let kinds = [RowKind::Note, RowKind::View, RowKind::Deliver, RowKind::Timer];
-                let own = self.past.iter().rev().copied();
-                let mut own = own.filter(|row| row.node == Some(node) && kinds.contains(&row.kind));
-                let score = |row: &Row<'_>| 1 + message.similarity(&Terms::of(&row.text()));
-                if let Some(step) = first_best(&mut own, &score) {
-                    self.add_chain(step);
-                }
-            }
-        }
-        self.add_side_events(&message);
-    }
-
-    /// The best match of the trigger's type and of each type that the message names. If those leave a
-    /// value of the message unexplained, also the best match of any type that has such a value.
-    fn conflicting_events(&self, message: &Terms, trigger: Option<Row<'a>>) -> Vec<Row<'a>> {
-        let terms = |row: &Row<'_>| {
-            Terms::of(&format!("{} {}", self.record.node_name(row.node), row.text()))
-        };
-        let own = trigger.as_ref().map_or(Terms::of(""), terms);
-        let mut unexplained: BTreeSet<_> =
-            &message.values().collect() - &message.shared_values(&own);
-        let score = |row: &Row<'_>, unexplained: &BTreeSet<&String>| {
-            let terms = terms(row);
-            let explained = message.shared_values(&terms).intersection(unexplained).count();
-            (explained, 8 * explained + 3 * message.similarity(&terms) + own.similarity(&terms))
-        };
-        let mut types: BTreeSet<_> =
-            self.of_kind(RowKind::Note).map(|it| event_type(&it)).collect();
-        types.retain(|name| message.mentions(name));
-        types.extend(trigger.as_ref().map(event_type));
-        let mut found = Vec::new();
-        for name in types {
-            let events = || self.of_kind(RowKind::Note).filter(|row| event_type(row) == name);
-            let index = message.number_after(&name);
-            let covering = index.and_then(|index| events().find(|row| covers(row, index)));
-            let mut related = events().filter(|row| {
-                message.values().next().is_none()
-                    || !message.shared_values(&Terms::of(&row.text())).is_empty()
-            });
-            found.extend(
-                covering.or_else(|| first_best(&mut related, &|it| score(it, &unexplained).1)),
-            );
-        }
-        for row in &found {
-            unexplained = &unexplained - &message.shared_values(&terms(row));
-        }
-        if !unexplained.is_empty() {
-            found.extend(first_best(&mut self.of_kind(RowKind::Note), &|row| {
-                let (explained, score) = score(row, &unexplained);
-                explained.min(1) * score
-            }));
-        }
-        found
-    }
-
-    /// Adds, for each step of a key node, the other event that best matches the message.
-    fn add_side_events(&mut self, message: &Terms) {
-        let mut found = Vec::new();
-        for step in
-            self.rows.values().filter(|row| self.is_key(row.node) && row.kind != RowKind::Sync)
-        {
-            let instant = self.between(step.id, u64::MAX).take_while(|row| row.at_ns == step.at_ns);
-            let events =
-                instant.filter(|row| row.kind == RowKind::Note && row.cause == Some(step.id));
-            found.extend(first_best(
-                &mut events.filter(|it| !self.rows.contains_key(&it.id)),
-                &|row| message.shared_values(&Terms::of(&row.text())).len(),
-            ));
-        }
-        self.add(found);
-    }
 }
 
 /// The text of a call without its number.
 fn operation(call: &Row<'_>) -> String {
     call.text().split_once(": ").map_or("", |(_, operation)| operation).to_owned()
-}
-
-fn event_type(event: &Row<'_>) -> String {
-    tokens(&event.text()).next().unwrap_or_default().to_owned()
-}
-
-/// Whether a cumulative event, such as `Committed up to 7`, includes an index.
-fn covers(event: &Row<'_>, index: u64) -> bool {
-    let text = event.text();
-    text.split_once(" up to ").and_then(|(_, rest)| tokens(rest).next()?.parse().ok())
-        >= Some(index)
 }

@@ -20,10 +20,6 @@ impl Record {
             (RowKind::Refused, _) => format!("has {message} refused by {peer}"),
             (RowKind::SelfMessage, _) => format!("receives from itself: {text}"),
             (RowKind::Note, _) if is_about_connection(row) => text.into_owned(),
-            // The events that consensus protocols share call every epoch a term.
-            (RowKind::Note, _) if self.head.metrics.keys().any(|name| name.contains("ballot")) => {
-                format!("emits {}", text.replace(" term=", " ballot="))
-            }
             (RowKind::Note, _) => format!("emits {text}"),
             (RowKind::View, _) => format!("changes {text}"),
             (RowKind::Sync, _) if text.starts_with("refuses") => {

@@ -4,11 +4,14 @@
 //! their causes backward, then adds the faults that affected the nodes on those chains.
 //!
 //! Every rule selects a first, last or best row, and none uses statistics of the trace. A stored
-//! record that keeps the slice, its direct causes and all faults therefore yields the same slice again.
+//! record that keeps the slice, its direct causes, the citations and all faults therefore yields the
+//! same slice again.
 
 mod anchors;
+mod conflict;
 mod describe;
 mod faults;
+mod legacy;
 mod stall;
 mod terms;
 

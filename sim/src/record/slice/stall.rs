@@ -36,7 +36,7 @@ impl<'a> Slice<'a, '_> {
     /// If the trace omits rows, a call without a reply may have completed.
     fn shows_pending_call(&self) -> bool {
         self.violation.kind == ViolationKind::Liveness
-            && self.violation.message.contains(" pending")
+            && self.violation.property == "progress"
             && self.record.trace.omitted == 0
     }
 

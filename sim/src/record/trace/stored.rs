@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{NONE, NewRow, Part, RowKind, Trace, TraceRow};
+use super::{Citation, NONE, NewRow, Part, RowKind, Trace, TraceRow};
 
 /// A trace in JSON. Records of the first version have `rows`, later ones `columns`.
 #[derive(Serialize, Deserialize)]
@@ -17,6 +17,8 @@ struct Stored {
     columns: Option<Columns>,
     omitted: u64,
     window: String,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    citations: Vec<Citation>,
 }
 
 /// The rows, a list for each thing they tell. But for `numbers`, `streams` and `texts` a list has one
@@ -154,19 +156,22 @@ impl Serialize for Trace {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let columns = Some(Columns::of(self));
         let (omitted, window) = (self.omitted, self.window.clone());
-        Stored { rows: None, columns, omitted, window }.serialize(serializer)
+        let citations = self.citations.clone();
+        Stored { rows: None, columns, omitted, window, citations }.serialize(serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for Trace {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Trace, D::Error> {
-        let Stored { rows, columns, omitted, window } = Stored::deserialize(deserializer)?;
+        let Stored { rows, columns, omitted, window, citations } =
+            Stored::deserialize(deserializer)?;
         let mut trace = match (rows, columns) {
             (Some(rows), None) => numbered(rows),
             (None, Some(columns)) => columns.into_trace().map_err(D::Error::custom)?,
             _ => return Err(D::Error::custom("a trace has either rows or columns")),
         };
         (trace.omitted, trace.window) = (omitted, window);
+        trace.citations = citations;
         Ok(trace)
     }
 }

@@ -2,6 +2,7 @@
 
 mod values;
 
+use std::fmt;
 use std::marker::PhantomData;
 use std::rc::Rc;
 
@@ -145,6 +146,10 @@ impl<P: Protocol> Host<Erased> for Adapter<'_, P> {
         let Note { nth, at, node, event } = *note;
         let note = Note { nth, at, node, event: borrow(&*event.body) };
         self.direct.note(world, &note, &|id| typed(states(id)));
+    }
+
+    fn fmt_event(&self, event: &WithKind<dyn Value>, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        P::fmt_event(borrow(&*event.body), f)
     }
 
     fn checks_states(&self) -> bool {

@@ -257,7 +257,7 @@ impl<P: Hashable> Host for Typed<'_, P> {
                 memories[node.index()].map(|memory| &self.memories[memory])
             },
         };
-        if let Some((property, _)) = checks.evaluate(note.as_ref(), &cluster).first() {
+        if let Some((property, ..)) = checks.evaluate(note.as_ref(), &cluster).first() {
             return (Err(property.name), reads_nodes.get());
         }
         for ((_, evidence), (_, is_exercised)) in checks.evidence().zip(&mut self.exercised_checks)

@@ -1,0 +1,79 @@
+//! Explains violations in records of version 0.1.0, which have no citations. The conflicting events
+//! are those whose text best matches the violation's message. New runs never use this module.
+
+use std::collections::BTreeSet;
+
+use super::terms::{Terms, event_kind, is_value, tokens};
+use super::{Row, RowKind, Slice, first_best};
+
+/// Words are compared by this many letters, so that `voted` matches `Vote`.
+const STEM: usize = 4;
+
+impl<'a> Slice<'a, '_> {
+    pub(super) fn legacy_violation_row(&self) -> Option<Row<'a>> {
+        self.of_kind(RowKind::Violation).find(|row| {
+            row.at_ns == self.violation.at_ns && row.text().starts_with(&self.violation.property)
+        })
+    }
+
+    /// The best match of the trigger's kind and of each kind that the message names. If those leave a
+    /// value of the message unexplained, also the best match of any kind that has such a value.
+    pub(super) fn legacy_events(&self, trigger: Option<Row<'a>>) -> Vec<Row<'a>> {
+        let message = stems(&self.violation.message);
+        let terms =
+            |row: &Row<'_>| stems(&format!("{} {}", self.record.node_name(row.node), row.text()));
+        let own = trigger.as_ref().map_or(stems(""), terms);
+        let mut unexplained: BTreeSet<_> =
+            &message.values().collect() - &message.shared_values(&own);
+        let score = |row: &Row<'_>, unexplained: &BTreeSet<&String>| {
+            let terms = terms(row);
+            let explained = message.shared_values(&terms).intersection(unexplained).count();
+            (explained, 8 * explained + 3 * message.similarity(&terms) + own.similarity(&terms))
+        };
+        let mut kinds: BTreeSet<_> =
+            self.of_kind(RowKind::Note).map(|it| event_kind(&it)).collect();
+        kinds.retain(|kind| message.0.contains(&stem(kind)));
+        kinds.extend(trigger.as_ref().map(event_kind));
+        let mut found = Vec::new();
+        for kind in kinds {
+            let events = || self.of_kind(RowKind::Note).filter(|row| event_kind(row) == kind);
+            // 2 for `Committed` in `lacks committed entry 2`.
+            let mut after_kind = message.0.iter().skip_while(|term| **term != stem(&kind));
+            let index = after_kind.find_map(|term| term.parse().ok());
+            let covering = index.and_then(|index| events().find(|row| covers(row, index)));
+            let mut related = events().filter(|row| {
+                message.values().next().is_none()
+                    || !message.shared_values(&stems(&row.text())).is_empty()
+            });
+            found.extend(
+                covering.or_else(|| first_best(&mut related, &|it| score(it, &unexplained).1)),
+            );
+        }
+        for row in &found {
+            unexplained = &unexplained - &message.shared_values(&terms(row));
+        }
+        if !unexplained.is_empty() {
+            found.extend(first_best(&mut self.of_kind(RowKind::Note), &|row| {
+                let (explained, score) = score(row, &unexplained);
+                explained.min(1) * score
+            }));
+        }
+        found
+    }
+}
+
+fn stem(word: &str) -> String {
+    word.chars().take(STEM).map(|c| c.to_ascii_lowercase()).collect()
+}
+
+fn stems(text: &str) -> Terms {
+    let term = |token: &str| if is_value(token) { token.to_owned() } else { stem(token) };
+    Terms(tokens(text).map(term).collect())
+}
+
+/// Whether a cumulative event, such as `Committed up to 7`, includes an index.
+fn covers(event: &Row<'_>, index: u64) -> bool {
+    let text = event.text();
+    text.split_once(" up to ").and_then(|(_, rest)| tokens(rest).next()?.parse().ok())
+        >= Some(index)
+}
