@@ -94,6 +94,16 @@ fn causes_long_before_the_violation_are_stored() {
 }
 
 #[test]
+fn a_cited_vote_is_found_among_later_events() {
+    assert_chain(
+        &Place::new(),
+        &["run", "raft/swarm", "--seed", "11", "--bug", "damage-ignored"],
+        &["VoteGranted term=4", "restarts", "Restored term=1"],
+        &["Stored"],
+    );
+}
+
+#[test]
 fn paxos_is_explained_with_ballots() {
     let args = "shrink multi-paxos/swarm --seed 1 --bug accept-before-sync --runs 1";
     let out = Place::new().run(&args.split(' ').collect::<Vec<_>>()).exits(1).out;

@@ -1,5 +1,6 @@
 //! Consensus protocols for rehearsal: Raft, Paxos and Multi-Paxos.
 
+mod ballots;
 pub mod invariants;
 pub mod multi_paxos;
 pub mod naive_broadcast;

@@ -1,7 +1,7 @@
 //! Observes a store that a lock protects: the order of its writes, and the time since the last one.
 
 use rehearsal_sim::assessment::Assessment;
-use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Monitor, Note, hashed};
+use rehearsal_sim::invariant::{Breach, Cluster, EventRef, Evidence, Monitor, Note, hashed};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::time::{SimTime, Span};
 
@@ -17,6 +17,8 @@ pub(crate) struct WriteOrder<E> {
     highest: u64,
     writes: u64,
     last_write: Option<SimTime>,
+    /// The latest write with the highest token.
+    highest_write: EventRef,
 }
 
 impl<E> WriteOrder<E> {
@@ -26,7 +28,15 @@ impl<E> WriteOrder<E> {
         describe: fn(&str, u64, u64) -> String,
     ) -> WriteOrder<E> {
         let cluster = cluster.clone();
-        WriteOrder { cluster, write, describe, highest: 0, writes: 0, last_write: None }
+        WriteOrder {
+            cluster,
+            write,
+            describe,
+            highest: 0,
+            writes: 0,
+            last_write: None,
+            highest_write: EventRef::default(),
+        }
     }
 }
 
@@ -37,6 +47,7 @@ impl<E> Monitor<E> for WriteOrder<E> {
         self.last_write = Some(note.at);
         self.highest = self.highest.max(token);
         if token == self.highest {
+            self.highest_write = note.reference();
             return Ok(());
         }
         let message = (self.describe)(self.cluster.name(node), token, self.highest);
@@ -56,6 +67,10 @@ impl<E> Monitor<E> for WriteOrder<E> {
 
     fn hash_state(&self, hasher: &mut dyn std::hash::Hasher) -> bool {
         hashed(self.highest, hasher)
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        vec![self.highest_write]
     }
 }
 

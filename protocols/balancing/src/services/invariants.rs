@@ -1,7 +1,8 @@
 //! The guarantees of callers, stores and caches.
 
-use rehearsal_sim::authoring::{Checked, Checks};
+use rehearsal_sim::authoring::{Checked, Checks, EventRef};
 use rehearsal_sim::holds;
+use rehearsal_sim::invariant::Note;
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::{SortedMap, SortedSet};
 use rehearsal_sim::time::LocalTime;
@@ -24,7 +25,7 @@ pub(super) fn register(checks: &mut Checks<Services>) {
     macro_rules! add {
         ($check:ident, $source:ident, $sentence:literal) => {
             let name = stringify!($check);
-            checks.events(name, $sentence, |memory, note, _| $check(memory, note.node, note.event));
+            checks.events(name, $sentence, |memory, note, _| $check(memory, note));
             checks.cite($source);
         };
     }
@@ -45,11 +46,14 @@ pub(super) fn register(checks: &mut Checks<Services>) {
 /// An invariant's memory for each edge or key of each node.
 type PerNode<K, V> = SortedMap<(NodeId, K), V>;
 
+/// A version, and the event that acknowledged it.
+type Write = (u64, EventRef);
+
 fn retries_within_budget(
     counts: &mut PerNode<usize, (u64, u64)>,
-    node: NodeId,
-    event: &Event,
+    note: &Note<'_, Event>,
 ) -> Checked {
+    let Note { node, event, .. } = *note;
     match *event {
         Event::Restarted => counts.retain(|(of, _), _| *of != node),
         Event::BudgetEarned { edge } => counts.entry((node, edge)).or_default().0 += 1,
@@ -68,7 +72,8 @@ fn retries_within_budget(
     Checked::Skipped
 }
 
-fn deadlines_respected((): &mut (), node: NodeId, event: &Event) -> Checked {
+fn deadlines_respected((): &mut (), note: &Note<'_, Event>) -> Checked {
+    let Note { node, event, .. } = *note;
     let Event::Sent { at, timeout, deadline: Some(deadline), .. } = *event else {
         return Checked::Skipped;
     };
@@ -77,20 +82,23 @@ fn deadlines_respected((): &mut (), node: NodeId, event: &Event) -> Checked {
 }
 
 fn open_breaker_blocks(
-    open: &mut PerNode<usize, LocalTime>,
-    node: NodeId,
-    event: &Event,
+    open: &mut PerNode<usize, (LocalTime, EventRef)>,
+    note: &Note<'_, Event>,
 ) -> Checked {
+    let Note { node, event, .. } = *note;
     match *event {
         Event::Restarted => open.retain(|(of, _), _| *of != node),
-        Event::BreakerOpened { edge, until } => _ = open.insert((node, edge), until),
+        Event::BreakerOpened { edge, until } => {
+            open.insert((node, edge), (until, note.reference()));
+        }
         Event::Sent { edge, at, .. } => {
-            if let Some(until) = open.remove(&(node, edge)) {
+            if let Some((until, opened)) = open.remove(&(node, edge)) {
                 let left = until.since(at);
                 return holds!(
                     at >= until,
                     "{node:?} sent an attempt while its circuit breaker was open for another {left}"
-                );
+                )
+                .citing([opened]);
             }
         }
         _ => {}
@@ -98,35 +106,40 @@ fn open_breaker_blocks(
     Checked::Skipped
 }
 
-fn quorum_is_distinct((): &mut (), node: NodeId, event: &Event) -> Checked {
+fn quorum_is_distinct((): &mut (), note: &Note<'_, Event>) -> Checked {
+    let Note { node, event, .. } = *note;
     let Event::QuorumReached { replicas } = event else { return Checked::Skipped };
     let mut seen = SortedSet::new();
     let is_distinct = replicas.iter().all(|replica| seen.insert(replica));
     holds!(is_distinct, "{node:?} counted a replica twice in the quorum {replicas:?}")
 }
 
-fn no_lost_update(versions: &mut PerNode<u64, u64>, node: NodeId, event: &Event) -> Checked {
+fn no_lost_update(versions: &mut PerNode<u64, (u64, EventRef)>, note: &Note<'_, Event>) -> Checked {
+    let Note { node, event, .. } = *note;
     let Event::Committed { key, read, wrote } = *event else { return Checked::Skipped };
-    let latest = versions.insert((node, key), wrote).unwrap_or(0);
+    let (latest, overwritten) =
+        versions.insert((node, key), (wrote, note.reference())).unwrap_or_default();
     holds!(
         read >= latest,
         "{node:?} overwrote version {latest} of key {key} with a write based on version {read}"
     )
+    .citing([overwritten])
 }
 
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
 struct Reads {
     /// The newest version that any client saw acknowledged, by key and store.
-    acknowledged: SortedMap<(u64, NodeId), u64>,
+    acknowledged: SortedMap<(u64, NodeId), Write>,
     /// The acknowledged versions at the start of each pending read.
-    pending: SortedMap<u64, Vec<(NodeId, u64)>>,
+    pending: SortedMap<u64, Vec<(NodeId, Write)>>,
 }
 
-fn uncached_reads_fresh(reads: &mut Reads, node: NodeId, event: &Event) -> Checked {
+fn uncached_reads_fresh(reads: &mut Reads, note: &Note<'_, Event>) -> Checked {
+    let Note { node, event, .. } = *note;
     match *event {
         Event::WriteAcknowledged { key, value } => {
             let newest = reads.acknowledged.entry((key, value.store)).or_default();
-            *newest = value.version.max(*newest);
+            *newest = (value.version, note.reference()).max(*newest);
         }
         Event::ReadStarted { call, key } => {
             let stores = reads.acknowledged.range((key, NodeId(0))..=(key, NodeId(u32::MAX)));
@@ -137,7 +150,8 @@ fn uncached_reads_fresh(reads: &mut Reads, node: NodeId, event: &Event) -> Check
         Event::ReadEnded { call, key, value } => {
             let mut before = reads.pending.remove(&call).into_iter().flatten();
             if let Some(value) = value
-                && let Some((store, newest)) = before.find(|(store, _)| *store == value.store)
+                && let Some((store, (newest, write))) =
+                    before.find(|(store, _)| *store == value.store)
             {
                 let read = value.version;
                 if !value.is_cached {
@@ -145,7 +159,8 @@ fn uncached_reads_fresh(reads: &mut Reads, node: NodeId, event: &Event) -> Check
                         read >= newest,
                         "{node:?} read version {read} of key {key} from {store:?} after version \
                          {newest} was acknowledged"
-                    );
+                    )
+                    .citing([write]);
                 } else if read < newest {
                     return Checked::Counted("stale_reads");
                 }
@@ -157,41 +172,45 @@ fn uncached_reads_fresh(reads: &mut Reads, node: NodeId, event: &Event) -> Check
 }
 
 fn cache_respects_ttl(
-    expiry: &mut PerNode<u64, LocalTime>,
-    node: NodeId,
-    event: &Event,
+    expiry: &mut PerNode<u64, (LocalTime, EventRef)>,
+    note: &Note<'_, Event>,
 ) -> Checked {
+    let Note { node, event, .. } = *note;
     match *event {
         Event::CacheFilled { key, expires: end, .. } | Event::Invalidated { key, at: end } => {
-            expiry.insert((node, key), end);
+            expiry.insert((node, key), (end, note.reference()));
             Checked::Skipped
         }
         Event::CacheHit { key, at } => {
-            let end = expiry[&(node, key)];
+            let (end, ended) = expiry[&(node, key)];
             holds!(
                 at < end,
                 "{node:?} served key {key} from an entry that expired {} earlier",
                 at.since(end)
             )
+            .citing([ended])
         }
         _ => Checked::Skipped,
     }
 }
 
 fn no_stale_fill(
-    invalidated: &mut PerNode<u64, LocalTime>,
-    node: NodeId,
-    event: &Event,
+    invalidated: &mut PerNode<u64, (LocalTime, EventRef)>,
+    note: &Note<'_, Event>,
 ) -> Checked {
+    let Note { node, event, .. } = *note;
     match *event {
         Event::Restarted => invalidated.retain(|(of, _), _| *of != node),
-        Event::Invalidated { key, at } => _ = invalidated.insert((node, key), at),
+        Event::Invalidated { key, at } => {
+            invalidated.insert((node, key), (at, note.reference()));
+        }
         Event::CacheFilled { key, leased: Some(start), .. } => {
-            if let Some(at) = invalidated.get(&(node, key)) {
+            if let Some((at, invalidation)) = invalidated.get(&(node, key)) {
                 return holds!(
                     *at <= start,
                     "{node:?} cached key {key} although it was invalidated during the fetch"
-                );
+                )
+                .citing([*invalidation]);
             }
         }
         _ => {}

@@ -8,7 +8,7 @@ use std::hash::Hasher;
 
 use rehearsal_protocols_common::events::consensus::{Event, value_name};
 use rehearsal_sim::invariant::{
-    Breach, Cluster, Evidence, Invariant, Monitor, Note, Shared, hashed,
+    Breach, Cluster, EventRef, Evidence, Invariant, Monitor, Note, Shared, hashed,
 };
 use rehearsal_sim::protocol::NodeId;
 
@@ -27,6 +27,7 @@ pub const INVARIANT: Invariant<Event> = Invariant {
             examined: 0,
             tally: cluster.ghost(|_| Tally::default()),
             learned: Table::default(),
+            cited: Vec::new(),
         })
     },
 };
@@ -37,7 +38,8 @@ struct Agreement {
     examined: u64,
     tally: Shared<Tally>,
     /// What was learned first, and by whom.
-    learned: Table<(u64, NodeId)>,
+    learned: Table<(u64, NodeId, EventRef)>,
+    cited: Vec<EventRef>,
 }
 
 impl Monitor<Event> for Agreement {
@@ -50,7 +52,7 @@ impl Monitor<Event> for Agreement {
     }
 
     fn hash_state(&self, hasher: &mut dyn Hasher) -> bool {
-        hashed((&self.tally, self.learned.sorted(|(value, _)| *value)), hasher)
+        hashed((&self.tally, self.learned.sorted(|(value, ..)| *value)), hasher)
     }
 
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
@@ -67,11 +69,13 @@ impl Monitor<Event> for Agreement {
                 value_name(value),
                 ballot_name(&self.cluster, ballot)
             );
+            self.cited = tally.events(slot, &[(first, other), (ballot, value)]);
             return Err(Breach { message, nodes: vec![first.node, ballot.node] });
         }
         let Event::Learned { slot, value } = *note.event else { return Ok(()) };
         self.examined += 1;
-        let (known, first) = *self.learned.entry(slot, || (value, note.node));
+        let (known, first, event) =
+            *self.learned.entry(slot, || (value, note.node, note.reference()));
         if known == value {
             return Ok(());
         }
@@ -81,7 +85,12 @@ impl Monitor<Event> for Agreement {
             value_name(known),
             value_name(value)
         );
+        self.cited = vec![event];
         Err(Breach { message, nodes: vec![first, note.node] })
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        self.cited.clone()
     }
 }
 

@@ -10,7 +10,7 @@ use std::hash::Hasher;
 use rehearsal_protocols_common::ballot::Ballot;
 use rehearsal_protocols_common::events::consensus::{Event, value_name};
 use rehearsal_sim::invariant::{
-    Breach, Cluster, Evidence, Invariant, Monitor, Note, Shared, hashed,
+    Breach, Cluster, EventRef, Evidence, Invariant, Monitor, Note, Shared, hashed,
 };
 
 use super::ballot_name;
@@ -26,6 +26,7 @@ pub const INVARIANT: Invariant<Event> = Invariant {
             cluster: cluster.clone(),
             examined: 0,
             tally: cluster.ghost(|_| Tally::default()),
+            cited: Vec::new(),
         })
     },
 };
@@ -35,6 +36,7 @@ struct ChosenValueCarried {
     cluster: Cluster,
     examined: u64,
     tally: Shared<Tally>,
+    cited: Vec<EventRef>,
 }
 
 impl ChosenValueCarried {
@@ -76,16 +78,22 @@ impl Monitor<Event> for ChosenValueCarried {
             let known = tally.slot(slot).into_iter().flat_map(|slot| &slot.proposals);
             let others = known.filter(|one| one.ballot > chosen && one.value != value);
             if let Some(higher) = others.map(|one| (one.ballot, one.value)).min() {
+                self.cited = tally.events(slot, &[higher, (chosen, value)]);
                 return Err(self.breach(slot, higher, (chosen, value)));
             }
         }
         let Event::Proposed { slot, ballot, value, .. } = *note.event else { return Ok(()) };
         match tally.chosen(slot) {
             Some((chosen, carried)) if ballot > chosen && value != carried => {
+                self.cited = tally.events(slot, &[(chosen, carried)]);
                 Err(self.breach(slot, (ballot, value), (chosen, carried)))
             }
             _ => Ok(()),
         }
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        self.cited.clone()
     }
 }
 

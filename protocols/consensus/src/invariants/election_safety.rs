@@ -6,7 +6,9 @@
 use std::hash::Hasher;
 
 use rehearsal_protocols_common::events::consensus::Event;
-use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted, hashed};
+use rehearsal_sim::invariant::{
+    Breach, Cluster, EventRef, Invariant, Monitor, Note, counted, hashed,
+};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::SortedMap;
 
@@ -26,7 +28,12 @@ pub(crate) const FOR_BALLOTS: Invariant<Event> = Invariant {
 };
 
 fn monitor(cluster: &Cluster, period: &'static str) -> Box<dyn Monitor<Event>> {
-    let monitor = ElectionSafety { cluster: cluster.clone(), period, leaders: SortedMap::new() };
+    let monitor = ElectionSafety {
+        cluster: cluster.clone(),
+        period,
+        leaders: SortedMap::new(),
+        cited: EventRef::default(),
+    };
     counted("elections", |event| matches!(event, Event::BecameLeader { .. }), monitor)
 }
 
@@ -35,7 +42,8 @@ struct ElectionSafety {
     cluster: Cluster,
     /// The protocol's word for a term.
     period: &'static str,
-    leaders: SortedMap<u64, NodeId>,
+    leaders: SortedMap<u64, (NodeId, EventRef)>,
+    cited: EventRef,
 }
 
 impl Monitor<Event> for ElectionSafety {
@@ -50,13 +58,21 @@ impl Monitor<Event> for ElectionSafety {
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
         let Event::BecameLeader { term, .. } = *note.event else { return Ok(()) };
         // The same node twice is a breach too: it forgot a term in which it led.
-        let Some(earlier) = self.leaders.insert(term, note.node) else { return Ok(()) };
+        let Some((earlier, event)) = self.leaders.insert(term, (note.node, note.reference()))
+        else {
+            return Ok(());
+        };
+        self.cited = event;
         let (first, second) = (self.cluster.name(earlier), self.cluster.name(note.node));
         let message = format!(
             "{second} became leader in {} {term}, which {first} had already won",
             self.period
         );
         Err(Breach { message, nodes: vec![earlier, note.node] })
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        vec![self.cited]
     }
 }
 

@@ -7,7 +7,9 @@
 use std::hash::Hasher;
 
 use rehearsal_protocols_common::events::consensus::Event;
-use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted, hashed};
+use rehearsal_sim::invariant::{
+    Breach, Cluster, EventRef, Invariant, Monitor, Note, counted, hashed,
+};
 
 use super::table::Table;
 
@@ -18,7 +20,7 @@ pub const INVARIANT: Invariant<Event> = Invariant {
     citation: "Chandra & Toueg 1996, section 3.1",
     new: |cluster| {
         let decided = vec![Table::default(); cluster.names.len()];
-        let monitor = Integrity { cluster: cluster.clone(), decided };
+        let monitor = Integrity { cluster: cluster.clone(), decided, cited: EventRef::default() };
         counted("learned values", |event| matches!(event, Event::Learned { .. }), monitor)
     },
 };
@@ -26,7 +28,8 @@ pub const INVARIANT: Invariant<Event> = Invariant {
 #[derive(Clone, Debug)]
 struct Integrity {
     cluster: Cluster,
-    decided: Vec<Table<()>>,
+    decided: Vec<Table<EventRef>>,
+    cited: EventRef,
 }
 
 impl Monitor<Event> for Integrity {
@@ -42,7 +45,8 @@ impl Monitor<Event> for Integrity {
         let decided = &mut self.decided[note.node.index()];
         match *note.event {
             Event::Restored { .. } | Event::FoundDamage { .. } => *decided = Table::default(),
-            Event::Learned { slot, .. } if !decided.insert(slot, ()) => {
+            Event::Learned { slot, .. } if !decided.insert(slot, note.reference()) => {
+                self.cited = decided.get(slot).copied().unwrap_or_default();
                 let name = self.cluster.name(note.node);
                 let message = format!("{name} decided slot {slot} a second time");
                 return Err(Breach { message, nodes: vec![note.node] });
@@ -50,6 +54,10 @@ impl Monitor<Event> for Integrity {
             _ => {}
         }
         Ok(())
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        vec![self.cited]
     }
 }
 

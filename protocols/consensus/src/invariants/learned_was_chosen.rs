@@ -8,7 +8,7 @@ use std::hash::Hasher;
 
 use rehearsal_protocols_common::events::consensus::{Event, value_name};
 use rehearsal_sim::invariant::{
-    Breach, Cluster, Invariant, Monitor, Note, Shared, counted, hashed,
+    Breach, Cluster, EventRef, Invariant, Monitor, Note, Shared, counted, hashed,
 };
 
 use super::tally::Tally;
@@ -22,6 +22,7 @@ pub const INVARIANT: Invariant<Event> = Invariant {
         let monitor = LearnedWasChosen {
             cluster: cluster.clone(),
             tally: cluster.ghost(|_| Tally::default()),
+            cited: Vec::new(),
         };
         counted("learned values", |event| matches!(event, Event::Learned { .. }), monitor)
     },
@@ -31,6 +32,7 @@ pub const INVARIANT: Invariant<Event> = Invariant {
 struct LearnedWasChosen {
     cluster: Cluster,
     tally: Shared<Tally>,
+    cited: Vec<EventRef>,
 }
 
 impl Monitor<Event> for LearnedWasChosen {
@@ -50,9 +52,17 @@ impl Monitor<Event> for LearnedWasChosen {
             Some((_, chosen)) => format!("the chosen value is {}", value_name(chosen)),
             None => "no value has been chosen".to_owned(),
         };
+        let proposals = tally.slot(slot).into_iter().flat_map(|slot| &slot.proposals);
+        let learned = proposals.map(|one| (one.ballot, one.value)).rfind(|one| one.1 == value);
+        self.cited =
+            tally.events(slot, &Vec::from_iter(learned.into_iter().chain(tally.chosen(slot))));
         let name = self.cluster.name(note.node);
         let message = format!("{name} learned {} in slot {slot}, but {problem}", value_name(value));
         Err(Breach { message, nodes: vec![note.node] })
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        self.cited.clone()
     }
 }
 

@@ -71,7 +71,7 @@ pub(crate) mod testing {
 
     /// Feeds events of nodes 0, 1 and 2, and stops at the first breach.
     pub(crate) fn feed(invariant: &Invariant<Event>, notes: &[(u32, Event)]) -> Result<(), Breach> {
-        run(invariant, notes).map(drop)
+        run(invariant, notes).1
     }
 
     /// Checks how much each invariant examines of a valid sequence of events.
@@ -83,7 +83,9 @@ pub(crate) mod testing {
     ) {
         assert_eq!(invariants.len(), expected.len());
         for (invariant, expected) in invariants.iter().zip(expected) {
-            let evidence = run(invariant, notes).unwrap().examined().unwrap();
+            let (monitor, result) = run(invariant, notes);
+            assert_eq!(result, Ok(()));
+            let evidence = monitor.examined().unwrap();
             assert_eq!(evidence.count, *expected, "{}", invariant.name);
         }
     }
@@ -91,18 +93,26 @@ pub(crate) mod testing {
     fn run(
         invariant: &Invariant<Event>,
         notes: &[(u32, Event)],
-    ) -> Result<Box<dyn Monitor<Event>>, Breach> {
+    ) -> (Box<dyn Monitor<Event>>, Result<(), Breach>) {
         let names = ["n1", "n2", "n3"].map(str::to_owned).to_vec();
         let mut monitor = (invariant.new)(&Cluster::new(names.into(), 3));
         let kinds = monitor.kinds();
         assert!(kinds.iter().all(|kind| Event::KINDS.contains(kind)), "{kinds:?}");
-        (1..).zip(notes).try_for_each(|(nth, (node, event))| {
+        let result = (1..).zip(notes).try_for_each(|(nth, (node, event))| {
             match kinds.contains(&Event::KINDS[event.kind()]) {
                 true => monitor.read(&Note { nth, at: SimTime::ZERO, node: NodeId(*node), event }),
                 false => Ok(()),
             }
-        })?;
-        Ok(monitor)
+        });
+        (monitor, result)
+    }
+
+    /// The numbers of the events that an invariant cites for the breach by the last event.
+    #[track_caller]
+    pub(crate) fn cited(invariant: &Invariant<Event>, notes: &[(u32, Event)]) -> Vec<u64> {
+        breach(invariant, notes);
+        let events = run(invariant, notes).0.cited_events();
+        events.iter().map(|event| event.nth()).filter(|nth| *nth > 0).collect()
     }
 
     /// Feeds a sequence that is fine up to its last event, which must be the breach.
@@ -146,8 +156,26 @@ pub(crate) mod testing {
 
 #[cfg(test)]
 mod tests {
-    use super::testing::{accepted, assert_examined, learned, promised, proposed, restarted};
+    use super::testing::{
+        accepted, assert_examined, cited, learned, promised, proposed, restarted,
+    };
     use super::*;
+
+    #[test]
+    fn breaches_cite_the_events_that_they_contradict() {
+        let chosen =
+            [(0, proposed(1, 7)), (0, accepted(1, 7)), (1, accepted(1, 7)), (2, accepted(1, 7))];
+        let after = |more: &[(u32, Event)]| [&chosen[..], more].concat();
+        assert_eq!(cited(&chosen_value_carried::INVARIANT, &after(&[(0, proposed(2, 8))])), [1, 3]);
+        assert_eq!(cited(&learned_was_chosen::INVARIANT, &after(&[(0, learned(8))])), [1, 3]);
+        assert_eq!(cited(&one_value_a_ballot::INVARIANT, &after(&[(0, proposed(1, 8))])), [1]);
+        let second = after(&[(0, proposed(2, 8)), (1, accepted(2, 8)), (2, accepted(2, 8))]);
+        assert_eq!(cited(&agreement::INVARIANT, &second), [1, 3, 5, 7]);
+        let twice = after(&[(0, learned(7)), (1, learned(7)), (1, learned(7))]);
+        assert_eq!(cited(&integrity::INVARIANT, &twice), [6]);
+        let promises = [(0, promised(Some(1), 3)), (0, promised(None, 2)), (0, accepted(1, 7))];
+        assert_eq!(cited(&promises_kept::INVARIANT, &promises), [1]);
+    }
 
     #[test]
     fn evidence_excludes_boots_requests_and_promises() {

@@ -8,7 +8,9 @@ use std::hash::Hasher;
 
 use rehearsal_protocols_common::ballot::Ballot;
 use rehearsal_protocols_common::events::consensus::{Event, value_name};
-use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted, hashed};
+use rehearsal_sim::invariant::{
+    Breach, Cluster, EventRef, Invariant, Monitor, Note, counted, hashed,
+};
 use rehearsal_sim::sorted::SortedSet;
 
 use super::ballot_name;
@@ -20,7 +22,11 @@ pub const INVARIANT: Invariant<Event> = Invariant {
     sentence: "a ballot proposes at most one value in each slot",
     citation: "Lamport 2001, Paxos Made Simple, section 2.2",
     new: |cluster| {
-        let monitor = OneValueABallot { cluster: cluster.clone(), values: Table::default() };
+        let monitor = OneValueABallot {
+            cluster: cluster.clone(),
+            values: Table::default(),
+            cited: EventRef::default(),
+        };
         counted(
             "values",
             |event| matches!(event, Event::Proposed { .. } | Event::Accepted { .. }),
@@ -33,7 +39,8 @@ pub const INVARIANT: Invariant<Event> = Invariant {
 struct OneValueABallot {
     cluster: Cluster,
     /// Of each slot; seldom more than one.
-    values: Table<Vec<(Ballot, u64)>>,
+    values: Table<Vec<(Ballot, u64, EventRef)>>,
+    cited: EventRef,
 }
 
 impl Monitor<Event> for OneValueABallot {
@@ -52,14 +59,15 @@ impl Monitor<Event> for OneValueABallot {
             return Ok(());
         };
         let values = self.values.entry(slot, Vec::new);
-        let first = match values.iter().find(|(known, _)| *known == ballot) {
-            Some((_, known)) if *known != value => *known,
+        let (first, event) = match values.iter().find(|(known, ..)| *known == ballot) {
+            Some(&(_, known, event)) if known != value => (known, event),
             Some(_) => return Ok(()),
             None => {
-                values.push((ballot, value));
+                values.push((ballot, value, note.reference()));
                 return Ok(());
             }
         };
+        self.cited = event;
         let message = format!(
             "ballot {} proposed two values in slot {slot}: {} and {}",
             ballot_name(&self.cluster, ballot),
@@ -67,6 +75,10 @@ impl Monitor<Event> for OneValueABallot {
             value_name(value)
         );
         Err(Breach { message, nodes: vec![ballot.node] })
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        vec![self.cited]
     }
 }
 

@@ -8,7 +8,9 @@ use std::hash::Hasher;
 
 use rehearsal_protocols_common::ballot::Ballot;
 use rehearsal_protocols_common::events::consensus::Event;
-use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted, hashed};
+use rehearsal_sim::invariant::{
+    Breach, Cluster, EventRef, Invariant, Monitor, Note, counted, hashed,
+};
 
 use super::ballot_name;
 use super::table::Table;
@@ -19,17 +21,22 @@ pub const INVARIANT: Invariant<Event> = Invariant {
     sentence: "an acceptor never accepts a ballot lower than one it has promised",
     citation: "Lamport 2001, Paxos Made Simple, section 2.2 (P1a)",
     new: |cluster| {
-        let promised = vec![(Ballot::ZERO, Table::default()); cluster.names.len()];
-        let monitor = PromisesKept { cluster: cluster.clone(), promised };
+        let promised =
+            vec![((Ballot::ZERO, EventRef::default()), Table::default()); cluster.names.len()];
+        let monitor =
+            PromisesKept { cluster: cluster.clone(), promised, cited: EventRef::default() };
         counted("acceptances", |event| matches!(event, Event::Accepted { .. }), monitor)
     },
 };
+
+type Promise = (Ballot, EventRef);
 
 #[derive(Clone, Debug)]
 struct PromisesKept {
     cluster: Cluster,
     /// Of each node, for all slots and slot by slot.
-    promised: Vec<(Ballot, Table<Ballot>)>,
+    promised: Vec<(Promise, Table<Promise>)>,
+    cited: EventRef,
 }
 
 impl Monitor<Event> for PromisesKept {
@@ -45,18 +52,20 @@ impl Monitor<Event> for PromisesKept {
         let (of_all, slots) = &mut self.promised[note.node.index()];
         match *note.event {
             Event::Promised { slot, ballot } => {
+                let promise = (ballot, note.reference());
                 let promised = match slot {
                     None => of_all,
-                    Some(slot) => slots.entry(slot, || ballot),
+                    Some(slot) => slots.entry(slot, || promise),
                 };
-                *promised = ballot.max(*promised);
+                *promised = promise.max(*promised);
                 Ok(())
             }
             Event::Accepted { slot, ballot, .. } => {
-                let promised = slots.get(slot).copied().unwrap_or(Ballot::ZERO).max(*of_all);
+                let (promised, event) = slots.get(slot).map_or(*of_all, |own| *own.max(&*of_all));
                 if promised <= ballot {
                     return Ok(());
                 }
+                self.cited = event;
                 let message = format!(
                     "{} accepted ballot {} in slot {slot} after promising ballot {}",
                     self.cluster.name(note.node),
@@ -67,6 +76,10 @@ impl Monitor<Event> for PromisesKept {
             }
             _ => Ok(()),
         }
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        vec![self.cited]
     }
 }
 

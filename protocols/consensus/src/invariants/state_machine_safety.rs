@@ -10,7 +10,9 @@ use std::hash::Hasher;
 
 use rehearsal_protocols_common::digest;
 use rehearsal_protocols_common::events::consensus::{Base, Event, value_name};
-use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted, hashed};
+use rehearsal_sim::invariant::{
+    Breach, Cluster, EventRef, Invariant, Monitor, Note, counted, hashed,
+};
 use rehearsal_sim::protocol::NodeId;
 
 use super::before;
@@ -26,6 +28,7 @@ pub const INVARIANT: Invariant<Event> = Invariant {
             canonical: Vec::new(),
             prefixes: Vec::new(),
             last_applied: vec![0; cluster.names.len()],
+            cited: EventRef::default(),
         };
         counted("applied entries", |event| matches!(event, Event::Applied { .. }), monitor)
     },
@@ -35,10 +38,11 @@ pub const INVARIANT: Invariant<Event> = Invariant {
 struct StateMachineSafety {
     cluster: Cluster,
     /// Term and command of each index, and who applied it first.
-    canonical: Vec<(u64, u64, NodeId)>,
+    canonical: Vec<(u64, u64, NodeId, EventRef)>,
     /// The digest of the sequence up to each index.
     prefixes: Vec<u64>,
     last_applied: Vec<u64>,
+    cited: EventRef,
 }
 
 impl Monitor<Event> for StateMachineSafety {
@@ -64,6 +68,8 @@ impl Monitor<Event> for StateMachineSafety {
                 if base.index == 0 || self.prefixes.get(before(base.index)) == Some(&base.prefix) {
                     return Ok(());
                 }
+                self.cited =
+                    self.canonical.get(before(base.index)).map(|it| it.3).unwrap_or_default();
                 let message = format!(
                     "{name} loaded a snapshot that differs from the entries applied up to index {}",
                     base.index
@@ -77,9 +83,10 @@ impl Monitor<Event> for StateMachineSafety {
             }
             Event::Applied { index, term, command, .. } => {
                 *last_applied = index;
-                let Some(&(first_term, first_command, first)) = self.canonical.get(before(index))
+                let Some(&(first_term, first_command, first, event)) =
+                    self.canonical.get(before(index))
                 else {
-                    self.canonical.push((term, command, note.node));
+                    self.canonical.push((term, command, note.node, note.reference()));
                     let prefix = self.prefixes.last().copied().unwrap_or(digest::EMPTY);
                     self.prefixes.push(Base::after(prefix, term, command));
                     return Ok(());
@@ -87,6 +94,7 @@ impl Monitor<Event> for StateMachineSafety {
                 if (term, command) == (first_term, first_command) {
                     return Ok(());
                 }
+                self.cited = event;
                 let other = self.cluster.name(first);
                 let message = if (term, first_term) == (0, 0) {
                     format!(
@@ -106,6 +114,10 @@ impl Monitor<Event> for StateMachineSafety {
             }
             _ => Ok(()),
         }
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        vec![self.cited]
     }
 }
 

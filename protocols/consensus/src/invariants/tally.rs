@@ -5,7 +5,7 @@ use std::hash::{Hash, Hasher};
 
 use rehearsal_protocols_common::ballot::Ballot;
 use rehearsal_protocols_common::events::consensus::Event;
-use rehearsal_sim::invariant::{Ghost, Note};
+use rehearsal_sim::invariant::{EventRef, Ghost, Note};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::SortedSet;
 
@@ -43,6 +43,8 @@ pub(super) struct Proposal {
     /// How many acceptances make it chosen.
     quorum: u32,
     acceptors: Acceptors,
+    /// The `Proposed` event, and the latest acceptance up to the one that completed the quorum.
+    events: [EventRef; 2],
 }
 
 /// Who accepted a proposal: a bit each, and a list of those whose numbers are too high for that.
@@ -91,7 +93,8 @@ impl Tally {
                     Some(proposal) => proposal.quorum = quorum,
                     None => {
                         let acceptors = Acceptors::default();
-                        known.proposals.push(Proposal { ballot, value, quorum, acceptors });
+                        let events = [note.reference(), EventRef::default()];
+                        known.proposals.push(Proposal { ballot, value, quorum, acceptors, events });
                     }
                 }
                 None
@@ -101,7 +104,11 @@ impl Tally {
                 // Whoever accepts what nobody proposed is another property's affair.
                 let proposal = known.proposal(ballot, value)?;
                 let is_new = proposal.acceptors.insert(note.node);
-                let is_chosen = is_new && proposal.acceptors.count() == u64::from(proposal.quorum);
+                let (count, quorum) = (proposal.acceptors.count(), u64::from(proposal.quorum));
+                if is_new && count <= quorum {
+                    proposal.events[1] = note.reference();
+                }
+                let is_chosen = is_new && count == quorum;
                 if is_chosen && known.chosen.is_none() {
                     known.chosen = Some((ballot, value));
                 }
@@ -113,6 +120,13 @@ impl Tally {
 
     pub(super) fn slot(&self, slot: u64) -> Option<&Slot> {
         self.slots.get(slot)
+    }
+
+    /// The events that proposed and accepted some proposals, each given as ballot and value.
+    pub(super) fn events(&self, slot: u64, selected: &[(Ballot, u64)]) -> Vec<EventRef> {
+        let proposals = self.slot(slot).into_iter().flat_map(|slot| &slot.proposals);
+        let proposals = proposals.filter(|one| selected.contains(&(one.ballot, one.value)));
+        proposals.flat_map(|one| one.events).collect()
     }
 
     /// What was chosen in a slot.

@@ -215,6 +215,10 @@ impl<M: Machine> Protocol for MultiPaxos<M> {
         }
     }
 
+    fn fmt_event(event: &Self::Event, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        crate::ballots::fmt_event(event, f)
+    }
+
     fn view(&self, view: &mut View) {
         match self {
             MultiPaxos::Server(server) => server.view(view),

@@ -352,6 +352,10 @@ impl Protocol for Paxos {
         }
     }
 
+    fn fmt_event(event: &Self::Event, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        crate::ballots::fmt_event(event, f)
+    }
+
     fn view(&self, view: &mut View) {
         match self {
             Paxos::Acceptor(acceptor) => acceptor.view(view),

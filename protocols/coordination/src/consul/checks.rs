@@ -1,7 +1,7 @@
 //! The guarantees of sessions, locks and discovery. The history checker covers the key-value store.
 
 use rehearsal_protocols_common::events::consensus::Event::Restored;
-use rehearsal_sim::authoring::{Checked, Checks};
+use rehearsal_sim::authoring::{Checked, Checks, EventRef};
 use rehearsal_sim::holds;
 use rehearsal_sim::invariant::Invariant;
 use rehearsal_sim::protocol::NodeId;
@@ -39,10 +39,12 @@ pub(super) fn register(checks: &mut Checks<Consul>) {
         .events(
             "one_session_per_grant",
             "each grant of the lock is used by one session",
-            |holders: &mut SortedMap<u64, u64>, note, _| {
+            |holders: &mut SortedMap<u64, (u64, EventRef)>, note, _| {
                 let Event::LockAcquired(id, lock) = *note.event else { return Checked::Skipped };
-                let first = *holders.entry(lock.modify_index).or_insert(id);
+                let (first, event) =
+                    *holders.entry(lock.modify_index).or_insert((id, note.reference()));
                 holds!(first == id, "sessions {first} and {id} both hold lock index {}", lock.index)
+                    .citing([event])
             },
         )
         .cite(SESSIONS);
@@ -70,19 +72,22 @@ fn register_timing(checks: &mut Checks<Consul>) {
         .events(
             "lock_delay_observed",
             "a leader admits no acquire within `lock_delay` of invalidating the holder's session",
-            |revoked: &mut SortedMap<u64, u64>, note, cluster| {
+            |revoked: &mut SortedMap<u64, (u64, EventRef)>, note, cluster| {
                 let server = note.node.0.into();
                 match (note.event, revoked.get(&server)) {
                     (Event::Raft(Restored { .. }), _) => _ = revoked.remove(&server),
-                    (Event::LockRevoked(now), _) => _ = revoked.insert(server, now.0),
-                    (Event::AcquireProposed(now), Some(since)) => {
+                    (Event::LockRevoked(now), _) => {
+                        revoked.insert(server, (now.0, note.reference()));
+                    }
+                    (Event::AcquireProposed(now), Some((since, event))) => {
                         let (waited, delay) =
                             (now.since(LocalTime(*since)), cluster.config().lock_delay);
                         return holds!(
                             waited >= delay,
                             "{:?} admitted an acquire {waited} into a lock-delay of {delay}",
                             note.node
-                        );
+                        )
+                        .citing([*event]);
                     }
                     _ => {}
                 }
@@ -94,19 +99,21 @@ fn register_timing(checks: &mut Checks<Consul>) {
         .events(
             "ttl_is_lower_bound",
             "a session does not expire within its TTL of a renewal by the current leader",
-            |(current, renewed): &mut (u64, SortedMap<u64, u64>), note, cluster| {
+            |(current, renewed): &mut (u64, SortedMap<u64, (u64, EventRef)>), note, cluster| {
                 match *note.event {
                     Event::LeaderEstablished { term } => *current = term.max(*current),
                     Event::SessionRenewed { id, term } if term == *current => {
-                        renewed.insert(id, note.at.0);
+                        renewed.insert(id, (note.at.0, note.reference()));
                     }
                     Event::SessionExpired { id, term } if term == *current => {
-                        let age = note.at.since(SimTime(renewed.remove(&id).unwrap_or(0)));
+                        let (since, renewal) = renewed.remove(&id).unwrap_or_default();
+                        let age = note.at.since(SimTime(since));
                         let ttl = cluster.config().session_ttl;
                         return holds!(
                             age >= ttl,
                             "session {id} expired {age} into a TTL of {ttl}"
-                        );
+                        )
+                        .citing([renewal]);
                     }
                     _ => {}
                 }

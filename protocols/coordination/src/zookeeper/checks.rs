@@ -1,8 +1,8 @@
 //! The guarantees of ZAB, of sessions and of the recipes.
 
-use rehearsal_sim::authoring::{Checked, Checks};
+use rehearsal_sim::authoring::{Checked, Checks, EventRef};
 use rehearsal_sim::holds;
-use rehearsal_sim::invariant::Invariant;
+use rehearsal_sim::invariant::{Invariant, Note};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::SortedMap;
 
@@ -41,15 +41,15 @@ fn broadcast(checks: &mut Checks<ZooKeeper>) {
         .events(
             "election_safety",
             "at most one leader is established in an epoch",
-            |epochs: &mut Vec<u32>, note, _| {
+            |epochs: &mut SortedMap<u32, EventRef>, note, _| {
                 let Event::BecameLeader { epoch } = *note.event else { return Checked::Skipped };
-                let is_new = !epochs.contains(&epoch);
-                epochs.push(epoch);
+                let earlier = epochs.insert(epoch, note.reference());
                 holds!(
-                    is_new,
+                    earlier.is_none(),
                     "{:?} became leader in epoch {epoch}, which already had one",
                     note.node
                 )
+                .citing(earlier)
             },
         )
         .cite("Junqueira, Reed & Serafini 2011, Zab (discovery)");
@@ -57,17 +57,18 @@ fn broadcast(checks: &mut Checks<ZooKeeper>) {
         .events(
             "state_machine_safety",
             "servers apply the same transactions in the same order",
-            |history: &mut Vec<(Zxid, NodeId)>, note, _| {
+            |history: &mut Vec<(Zxid, NodeId, EventRef)>, note, _| {
                 let Event::Applied { index, zxid } = *note.event else { return Checked::Skipped };
                 if index == history.len() {
-                    history.push((zxid, note.node));
+                    history.push((zxid, note.node, note.reference()));
                 }
-                let (expected, first) = history[index];
+                let (expected, first, event) = history[index];
                 holds!(
                     zxid == expected,
                     "{:?} applied zxid {zxid:?} where {first:?} had applied {expected:?}",
                     note.node
                 )
+                .citing([event])
             },
         )
         .cite("Junqueira, Reed & Serafini 2011, Zab (total order and agreement)");
@@ -78,17 +79,19 @@ fn sessions(checks: &mut Checks<ZooKeeper>) {
         .events(
             "client_order",
             "a session's requests complete in order and never see an older state, on any server",
-            |latest: &mut SortedMap<SessionId, (u64, Zxid)>, note, _| {
+            |latest: &mut SortedMap<SessionId, (u64, Zxid, EventRef)>, note, _| {
                 let Event::Response { session, xid, zxid } = *note.event else {
                     return Checked::Skipped;
                 };
-                let (last_xid, last_zxid) = latest.insert(session, (xid, zxid)).unwrap_or_default();
+                let (last_xid, last_zxid, event) =
+                    latest.insert(session, (xid, zxid, note.reference())).unwrap_or_default();
                 holds!(
                     xid > last_xid && zxid >= last_zxid,
                     "{:?} completed request {xid} at zxid {zxid:?} after request {last_xid} at \
                      {last_zxid:?}",
                     note.node
                 )
+                .citing([event])
             },
         )
         .cite("Hunt et al. 2010, ZooKeeper (FIFO client order)");
@@ -111,15 +114,16 @@ fn sessions(checks: &mut Checks<ZooKeeper>) {
 
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
 struct Lock {
-    holder: Option<(SessionId, NodeId)>,
+    holder: Option<(SessionId, NodeId, EventRef)>,
     /// Sorted.
     expired: Vec<SessionId>,
 }
 
 impl Lock {
-    fn observe(&mut self, node: NodeId, event: &Event) -> Checked {
+    fn observe(&mut self, note: &Note<'_, Event>) -> Checked {
+        let Note { node, event, .. } = *note;
         if let Event::Released { session } | Event::SessionExpired { session } = event {
-            self.holder.take_if(|(holder, _)| holder == session);
+            self.holder.take_if(|(holder, ..)| holder == session);
         }
         match *event {
             // Every server reports each expiry.
@@ -131,10 +135,12 @@ impl Lock {
                 Checked::Counted("sessions_expired")
             }
             Event::Acquired { session } if self.expired.binary_search(&session).is_err() => {
-                self.holder.replace((session, node)).map_or(Checked::Holds, |(_, holder)| {
+                let previous = self.holder.replace((session, node, note.reference()));
+                previous.map_or(Checked::Holds, |(_, holder, acquired)| {
                     Checked::Violated(format!(
                         "{node:?} acquired the lock while a live session of {holder:?} held it"
                     ))
+                    .citing([acquired])
                 })
             }
             _ => Checked::Skipped,
@@ -148,7 +154,7 @@ fn recipes(checks: &mut Checks<ZooKeeper>) {
         .events(
             "one_live_holder",
             "at most one unexpired session holds the lock",
-            |lock: &mut Lock, note, _| lock.observe(note.node, note.event),
+            |lock: &mut Lock, note, _| lock.observe(note),
         )
         .cite(RECIPES);
     checks

@@ -1,6 +1,6 @@
 //! The queue's guarantees, and the permitted anomalies that only a global observer can count.
 
-use rehearsal_sim::authoring::{Checked, Checks};
+use rehearsal_sim::authoring::{Checked, Checks, EventRef};
 use rehearsal_sim::holds;
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::{SortedMap, SortedSet};
@@ -10,7 +10,7 @@ use super::{Event, MessageQueue};
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
 struct Delivery {
     /// Accepted messages that are not processed yet, with their brokers.
-    owed: SortedMap<u64, NodeId>,
+    owed: SortedMap<u64, (NodeId, EventRef)>,
     processed: SortedSet<u64>,
     /// The highest processed ID of each key.
     newest: SortedMap<u64, u64>,
@@ -36,7 +36,7 @@ pub(super) fn register(checks: &mut Checks<MessageQueue>) {
             "an accepted message stays in the queue or the dead-letter queue until it is processed",
             |state: &mut Delivery, note, _| match *note.event {
                 Event::Accepted { id, broker } if !state.processed.contains(&id) => {
-                    state.owed.insert(id, broker);
+                    state.owed.insert(id, (broker, note.reference()));
                     Checked::Skipped
                 }
                 Event::Processed { id, key } => state.process(id, key),
@@ -46,13 +46,14 @@ pub(super) fn register(checks: &mut Checks<MessageQueue>) {
                     "message {id} was deleted before it was processed"
                 ),
                 Event::Recovered(ref ids) => {
-                    let mut owed = state.owed.iter().filter(|(_, broker)| **broker == note.node);
+                    let mut owed = state.owed.iter().filter(|(_, owed)| owed.0 == note.node);
                     owed.find(|(id, _)| !ids.contains(id)).map_or(
                         Checked::Skipped,
-                        |(id, broker)| {
+                        |(id, (broker, accepted))| {
                             Checked::Violated(format!(
                                 "{broker:?} restarted without accepted message {id}"
                             ))
+                            .citing([*accepted])
                         },
                     )
                 }
@@ -64,13 +65,15 @@ pub(super) fn register(checks: &mut Checks<MessageQueue>) {
         .events(
             "deletion_is_final",
             "a deleted or dead-lettered message is not delivered again",
-            |gone: &mut SortedSet<u64>, note, _| match *note.event {
+            |gone: &mut SortedMap<u64, EventRef>, note, _| match *note.event {
                 Event::Deleted(id) | Event::DeadLettered(id) => {
-                    gone.insert(id);
+                    gone.insert(id, note.reference());
                     Checked::Skipped
                 }
                 Event::Delivered(id) if !gone.is_empty() => {
-                    holds!(!gone.contains(&id), "message {id} was delivered after its deletion")
+                    let deleted = gone.get(&id).copied();
+                    holds!(deleted.is_none(), "message {id} was delivered after its deletion")
+                        .citing(deleted)
                 }
                 _ => Checked::Skipped,
             },

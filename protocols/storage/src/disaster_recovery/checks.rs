@@ -1,7 +1,7 @@
 //! Compares what clients observed with the surviving database, to check it and to measure RPO and RTO.
 
 use rehearsal_sim::assessment::Assessment;
-use rehearsal_sim::invariant::{Breach, Evidence, Invariant, Monitor, Note};
+use rehearsal_sim::invariant::{Breach, EventRef, Evidence, Invariant, Monitor, Note};
 use rehearsal_sim::metrics::Histogram;
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{SimTime, Span};
@@ -32,13 +32,16 @@ pub(super) const ALL: &[Invariant<Event>] = &[
 struct RecoveryPoint {
     confirmed: usize,
     recoveries: u64,
+    confirmation: EventRef,
 }
 
 impl Monitor<Event> for RecoveryPoint {
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
         let problem = match note.event {
             Event::Confirmed(position) => {
-                self.confirmed = self.confirmed.max(*position);
+                if *position > self.confirmed {
+                    (self.confirmed, self.confirmation) = (*position, note.reference());
+                }
                 return Ok(());
             }
             Event::Activated(database, _) if note.node == RECOVERY => {
@@ -61,6 +64,10 @@ impl Monitor<Event> for RecoveryPoint {
     fn examined(&self) -> Option<Evidence> {
         Some(Evidence::new(self.recoveries, "recoveries"))
     }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        vec![self.confirmation]
+    }
 }
 
 #[derive(Default)]
@@ -80,10 +87,17 @@ struct Losses {
     restored: Option<SimTime>,
     /// The first and the last retry since the last response.
     retrying: Option<(SimTime, SimTime)>,
+    /// The event of each item of `acknowledged`.
+    acknowledgements: Vec<EventRef>,
+    /// The latest event that replaced `surviving`.
+    loaded: EventRef,
+    cited: Vec<EventRef>,
 }
 
 impl Losses {
-    fn load(&mut self, database: &Database, now: SimTime) {
+    fn load(&mut self, database: &Database, note: &Note<'_, Event>) {
+        let now = note.at;
+        self.loaded = note.reference();
         if database.is_deleted {
             self.deleted.get_or_insert(now);
             self.restored = None;
@@ -165,6 +179,7 @@ impl Monitor<Event> for Losses {
                     write.and_then(|token| self.issued.remove_entry(&token))
                 {
                     self.acknowledged.push((token, SimTime(start), by_recovery_site));
+                    self.acknowledgements.push(note.reference());
                     if !by_recovery_site {
                         self.latencies.record(note.at.0 - start);
                     }
@@ -174,10 +189,10 @@ impl Monitor<Event> for Losses {
             Event::Activated(ref database, mirror) => {
                 (self.has_failed_over, self.is_sync) =
                     (note.node == RECOVERY, mirror == Mirror::Sync);
-                self.load(database, note.at);
+                self.load(database, note);
             }
             Event::Deleted(ref database) | Event::Restored(ref database) => {
-                self.load(database, note.at);
+                self.load(database, note);
             }
             Event::Confirmed(_) => {}
         }
@@ -193,10 +208,20 @@ impl Monitor<Event> for Losses {
         let may_lose = self.has_failed_over && !self.is_sync;
         let unexpected =
             self.lost(false).find(|(.., by_recovery_site)| *by_recovery_site || !may_lose);
-        let Some((token, at, _)) = unexpected else { return Ok(()) };
+        let Some(&(token, at, _)) = unexpected else { return Ok(()) };
+        let index = self.acknowledged.iter().position(|write| write.0 == token);
+        self.cited = index
+            .map(|index| self.acknowledgements[index])
+            .into_iter()
+            .chain([self.loaded])
+            .collect();
         let message = format!(
             "write {token}, issued at {at}, was acknowledged, but the active site lacks it"
         );
         Err(Breach { message, nodes: vec![if self.has_failed_over { RECOVERY } else { PRIMARY }] })
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        self.cited.clone()
     }
 }

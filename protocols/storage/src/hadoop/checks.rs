@@ -1,6 +1,6 @@
 //! The guarantees of HDFS and MapReduce.
 
-use rehearsal_sim::authoring::{Checked, Checks, ClusterState};
+use rehearsal_sim::authoring::{Checked, Checks, ClusterState, EventRef};
 use rehearsal_sim::holds;
 use rehearsal_sim::invariant;
 use rehearsal_sim::protocol::NodeId;
@@ -34,19 +34,20 @@ pub(super) fn register(checks: &mut Checks<Hadoop>) {
         .cite("Dean and Ghemawat, MapReduce, OSDI 2004, section 3.3");
 }
 
-fn edit_logs_agree(log: &mut Vec<Edit>, note: &Note<'_>, _: &Cluster<'_>) -> Checked {
+fn edit_logs_agree(log: &mut Vec<(Edit, EventRef)>, note: &Note<'_>, _: &Cluster<'_>) -> Checked {
     let Event::EditCommitted { txid, edit, .. } = note.event else { return Checked::Skipped };
     if *txid == log.len() {
-        log.push(edit.clone());
+        log.push((edit.clone(), note.reference()));
     }
-    let (node, first) = (note.node, &log[*txid]);
+    let (node, (first, event)) = (note.node, &log[*txid]);
     holds!(first == edit, "{node:?} committed {edit:?} as transaction {txid}, which was {first:?}")
+        .citing([*event])
 }
 
 /// One block for each file, according to the committed edits.
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
 struct Files {
-    blocks: SortedMap<u64, BlockId>,
+    blocks: SortedMap<u64, (BlockId, EventRef)>,
     next_txid: usize,
     epoch: u64,
 }
@@ -62,11 +63,15 @@ impl Files {
 
 fn single_writer(open: &mut Files, note: &Note<'_>, _: &Cluster<'_>) -> Checked {
     match open.new_edit(note.event) {
-        Some(Edit::AddBlock { file, block, .. }) => holds!(
-            open.blocks.insert(*file, block.id).is_none(),
-            "file {file} got block {} while another writer held its lease",
-            block.id
-        ),
+        Some(Edit::AddBlock { file, block, .. }) => {
+            let previous = open.blocks.insert(*file, (block.id, note.reference()));
+            holds!(
+                previous.is_none(),
+                "file {file} got block {} while another writer held its lease",
+                block.id
+            )
+            .citing(previous.map(|(_, added)| added))
+        }
         Some(Edit::Close { file, .. }) => {
             open.blocks.remove(file);
             Checked::Skipped
@@ -84,11 +89,11 @@ fn reads_are_current(
     if let Some(Edit::Close { file, block }) = closed.new_edit(note.event)
         && block.packets > 0
     {
-        closed.blocks.insert(*file, block.id);
+        closed.blocks.insert(*file, (block.id, note.reference()));
     }
     match *note.event {
         Event::ReadStarted { op, file } => {
-            reads.extend(closed.blocks.get(&file).map(|latest| (op, *latest)));
+            reads.extend(closed.blocks.get(&file).map(|latest| (op, latest.0)));
             Checked::Skipped
         }
         Event::BlockLocated { op, epoch, last } => match reads.remove(&op) {
@@ -165,18 +170,21 @@ struct Write {
     acknowledged: u32,
     pipeline: Vec<NodeId>,
     closed: Option<u32>,
+    /// The latest acknowledgement, and the edit that closed the block.
+    events: [EventRef; 2],
 }
 
 fn acknowledged_data_kept(writes: &mut Writes, note: &Note<'_>, _: &Cluster<'_>) -> Checked {
     let id = match note.event {
         Event::PacketAcknowledged { block, pipeline } => {
             let write = grow(&mut writes.blocks, block.id);
-            write.acknowledged = block.packets;
+            (write.acknowledged, write.events[0]) = (block.packets, note.reference());
             write.pipeline.clone_from(pipeline);
             block.id
         }
         Event::EditCommitted { edit: Edit::Close { block, .. }, .. } => {
-            grow(&mut writes.blocks, block.id).closed = Some(block.packets);
+            let write = grow(&mut writes.blocks, block.id);
+            (write.closed, write.events[1]) = (Some(block.packets), note.reference());
             block.id
         }
         Event::VolumeFailed => {
@@ -185,7 +193,7 @@ fn acknowledged_data_kept(writes: &mut Writes, note: &Note<'_>, _: &Cluster<'_>)
         }
         _ => return Checked::Skipped,
     };
-    let Write { acknowledged, pipeline, closed } = &writes.blocks[id as usize];
+    let Write { acknowledged, pipeline, closed, events } = &writes.blocks[id as usize];
     match closed {
         // A failed disk loses both the data and the stamp that fences the writer.
         Some(closed) if !pipeline.iter().any(|node| writes.failed_volumes.contains(node)) => {
@@ -193,6 +201,7 @@ fn acknowledged_data_kept(writes: &mut Writes, note: &Note<'_>, _: &Cluster<'_>)
                 closed >= acknowledged,
                 "block {id} was closed with {closed} packets, but {acknowledged} were acknowledged"
             )
+            .citing(*events)
         }
         _ => Checked::Skipped,
     }

@@ -2,7 +2,7 @@
 //!
 //! Cost: an entry for every client and key, and one for every client and cache.
 
-use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
+use rehearsal_sim::invariant::{Breach, Cluster, EventRef, Invariant, Monitor, Note, counted};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::SortedMap;
 
@@ -17,7 +17,13 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
         counted(
             "lookups",
             |event| matches!(event, Event::Asked { stays: true, .. }),
-            KeysStay { cluster: cluster.clone(), events: 0, changed, asked },
+            KeysStay {
+                cluster: cluster.clone(),
+                events: 0,
+                changed,
+                asked,
+                cited: EventRef::default(),
+            },
         )
     },
 };
@@ -28,7 +34,8 @@ struct KeysStay {
     /// When a cache came or went last, as a client sees it, in numbers of events.
     changed: SortedMap<(NodeId, NodeId), u64>,
     /// Where a client last asked for a key, and when.
-    asked: SortedMap<(NodeId, u64), (NodeId, u64)>,
+    asked: SortedMap<(NodeId, u64), (NodeId, u64, EventRef)>,
+    cited: EventRef,
 }
 
 impl Monitor<Event> for KeysStay {
@@ -43,15 +50,22 @@ impl Monitor<Event> for KeysStay {
             Event::Asked { stays: false, .. } => return Ok(()),
             Event::Asked { key, server, stays: true } => (key, server),
         };
-        let before = self.asked.insert((client, key), (server, self.events));
-        let Some((old, when)) = before.filter(|(old, _)| *old != server) else { return Ok(()) };
+        let before = self.asked.insert((client, key), (server, self.events, note.reference()));
+        let Some((old, when, lookup)) = before.filter(|(old, ..)| *old != server) else {
+            return Ok(());
+        };
         let unchanged = |server| self.changed.get(&(client, server)).is_none_or(|at| *at < when);
         if !(unchanged(old) && unchanged(server)) {
             return Ok(());
         }
+        self.cited = lookup;
         let [client, from, to] = [client, old, server].map(|node| self.cluster.name(node));
         let message =
             format!("{client} moved key {key} from {from} to {to}, although both remained members");
         Err(Breach { message, nodes: vec![note.node] })
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        vec![self.cited]
     }
 }

@@ -1,6 +1,10 @@
 //! Nobody gets a request who is known not to take it.
 
-use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, Shared, counted};
+use rehearsal_sim::invariant::{
+    Breach, Cluster, EventRef, Invariant, Monitor, Note, Shared, counted,
+};
+use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
 
 use super::{Pairs, sent};
 use crate::load_balancing::Event;
@@ -26,11 +30,21 @@ pub(super) struct NoneTo {
     /// Whether any balancer ever knew it of a backend. Until then nobody has to be looked up.
     is_told: bool,
     pairs: Shared<Pairs>,
+    /// The latest event with which each balancer excluded each backend.
+    exclusions: SortedMap<(NodeId, NodeId), EventRef>,
+    cited: EventRef,
 }
 
 impl NoneTo {
     pub(super) fn new(cluster: &Cluster, is_down: bool) -> NoneTo {
-        NoneTo { cluster: cluster.clone(), is_down, is_told: false, pairs: Pairs::of(cluster) }
+        NoneTo {
+            cluster: cluster.clone(),
+            is_down,
+            is_told: false,
+            pairs: Pairs::of(cluster),
+            exclusions: SortedMap::new(),
+            cited: EventRef::default(),
+        }
     }
 }
 
@@ -56,6 +70,8 @@ impl Monitor<Event> for NoneTo {
                 if pairs.at(note.node, backend).spared.get() & bit == 0 {
                     return Ok(());
                 }
+                self.cited =
+                    self.exclusions.get(&(note.node, backend)).copied().unwrap_or_default();
                 let what = if self.is_down { "marked down" } else { "draining" };
                 let message = format!(
                     "{}, although that backend is {what}",
@@ -69,8 +85,15 @@ impl Monitor<Event> for NoneTo {
             _ => return Ok(()),
         };
         self.is_told |= is_known;
+        if is_known {
+            self.exclusions.insert((note.node, backend), note.reference());
+        }
         let spared = &pairs.at(note.node, backend).spared;
         spared.set(spared.get() & !bit | if is_known { bit } else { 0 });
         Ok(())
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        vec![self.cited]
     }
 }

@@ -11,7 +11,7 @@ use std::hash::Hasher;
 
 use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_sim::invariant::{
-    Breach, Cluster, Evidence, Invariant, Monitor, Note, Shared, hashed,
+    Breach, Cluster, EventRef, Evidence, Invariant, Monitor, Note, Shared, hashed,
 };
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::SortedMap;
@@ -30,6 +30,7 @@ pub const INVARIANT: Invariant<Event> = Invariant {
             mirror: cluster.ghost(Mirror::new),
             leads: vec![0; cluster.names.len()],
             acknowledged: SortedMap::new(),
+            cited: Vec::new(),
         })
     },
 };
@@ -42,11 +43,12 @@ struct AcknowledgedSurvive {
     /// The term that each node led last.
     leads: Vec<u64>,
     /// The last entry that was acknowledged in each term: its index, and the log up to there.
-    acknowledged: SortedMap<u64, (u64, u64)>,
+    acknowledged: SortedMap<u64, (u64, u64, EventRef)>,
+    cited: Vec<EventRef>,
 }
 
 impl AcknowledgedSurvive {
-    fn has(&self, leader: NodeId, (index, prefix): (u64, u64)) -> bool {
+    fn has(&self, leader: NodeId, (index, prefix, _): (u64, u64, EventRef)) -> bool {
         let base = self.mirror.get().base(leader).index;
         index < base
             || self.mirror.get().cell(leader, index).is_some_and(|cell| cell.prefix == prefix)
@@ -79,11 +81,12 @@ impl Monitor<Event> for AcknowledgedSurvive {
         match *note.event {
             Event::Applied { index, answers: true, .. } => {
                 let term = self.leads[note.node.index()];
-                if let Some(&previous) = self.acknowledged.get(&term).filter(|(at, _)| *at < index)
+                if let Some(&previous) = self.acknowledged.get(&term).filter(|(at, ..)| *at < index)
                 {
                     self.examined += 1;
                     if !self.has(note.node, previous) {
                         let (name, lost) = (self.cluster.name(note.node), previous.0);
+                        self.cited = vec![previous.2, self.mirror.get().appended(note.node, lost)];
                         let message = format!(
                             "{name} acknowledged entry {index}, but its log lacks acknowledged entry {lost}"
                         );
@@ -91,8 +94,8 @@ impl Monitor<Event> for AcknowledgedSurvive {
                     }
                 }
                 if let Some(cell) = self.mirror.get().cell(note.node, index) {
-                    let latest = self.acknowledged.entry(term).or_insert((0, 0));
-                    *latest = (*latest).max((index, cell.prefix));
+                    let latest = self.acknowledged.entry(term).or_default();
+                    *latest = (*latest).max((index, cell.prefix, note.reference()));
                 }
                 Ok(())
             }
@@ -110,6 +113,7 @@ impl Monitor<Event> for AcknowledgedSurvive {
                     }
                     return Ok(());
                 };
+                self.cited = vec![lost.2, self.mirror.get().appended(note.node, lost.0)];
                 let name = self.cluster.name(note.node);
                 let message = format!(
                     "{name} became leader in term {term}, but its log lacks entry {}, acknowledged \
@@ -120,6 +124,10 @@ impl Monitor<Event> for AcknowledgedSurvive {
             }
             _ => Ok(()),
         }
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        self.cited.clone()
     }
 }
 

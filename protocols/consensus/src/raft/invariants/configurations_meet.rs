@@ -16,7 +16,7 @@ use std::hash::Hasher;
 
 use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_sim::invariant::{
-    Breach, Cluster, Evidence, Invariant, Monitor, Note, Shared, hashed,
+    Breach, Cluster, EventRef, Evidence, Invariant, Monitor, Note, Shared, hashed,
 };
 use rehearsal_sim::protocol::NodeId;
 
@@ -36,6 +36,7 @@ pub const INVARIANT: Invariant<Event> = Invariant {
             configurations: Configurations::new(cluster),
             committed: (0, 0),
             takes_part: vec![false; cluster.names.len()],
+            cited: Vec::new(),
         })
     },
 };
@@ -50,6 +51,7 @@ struct ConfigurationsMeet {
     committed: (u64, u64),
     /// Whether a node has started, and found its disk whole.
     takes_part: Vec<bool>,
+    cited: Vec<EventRef>,
 }
 
 impl ConfigurationsMeet {
@@ -69,7 +71,7 @@ impl ConfigurationsMeet {
     }
 
     /// Compares what a node goes by now with what is in force elsewhere.
-    fn compare(&self, node: NodeId) -> Result<(), Breach> {
+    fn compare(&mut self, node: NodeId) -> Result<(), Breach> {
         let mine = self.configurations.of(node);
         let voters = u32::try_from(self.cluster.voters).expect("node ids are 32 bits");
         let others =
@@ -89,6 +91,7 @@ impl ConfigurationsMeet {
             "{name} uses configuration {mine:?} and {others_name} uses {theirs:?}, which \
                  have disjoint quorums"
         );
+        self.cited = vec![self.configurations.event(other), self.configurations.event(node)];
         Err(Breach { message, nodes: vec![other, node] })
     }
 }
@@ -121,7 +124,8 @@ impl Monitor<Event> for ConfigurationsMeet {
             Event::Restored { .. } => self.takes_part[note.node.index()] = true,
             Event::FoundDamage { .. } => self.takes_part[note.node.index()] = false,
             Event::Committed { index, leader: true, .. } if index > self.committed.0 => {
-                if let Some(cell) = self.mirror.get().cell(note.node, index) {
+                let cell = self.mirror.get().cell(note.node, index);
+                if let Some(cell) = cell {
                     let (before, _) = std::mem::replace(&mut self.committed, (index, cell.prefix));
                     // The initial configuration has no event, so it is checked at the first commit.
                     if before == 0 {
@@ -137,6 +141,10 @@ impl Monitor<Event> for ConfigurationsMeet {
             _ => {}
         }
         Ok(())
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        self.cited.clone()
     }
 }
 

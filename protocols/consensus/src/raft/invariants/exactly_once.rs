@@ -7,7 +7,9 @@
 use std::hash::Hasher;
 
 use rehearsal_protocols_common::events::consensus::{Event, value_name};
-use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted, hashed};
+use rehearsal_sim::invariant::{
+    Breach, Cluster, EventRef, Invariant, Monitor, Note, counted, hashed,
+};
 
 use crate::invariants::table::Table;
 
@@ -17,7 +19,11 @@ pub const INVARIANT: Invariant<Event> = Invariant {
     sentence: "an operation takes effect only once, even if its client retries",
     citation: "Ongaro & Ousterhout 2014, Section 8; Ongaro's dissertation, 6.3",
     new: |cluster| {
-        let monitor = ExactlyOnce { cluster: cluster.clone(), places: Table::default() };
+        let monitor = ExactlyOnce {
+            cluster: cluster.clone(),
+            places: Table::default(),
+            cited: EventRef::default(),
+        };
         counted(
             "applied operations",
             |event| matches!(event, Event::Applied { effect: true, .. }),
@@ -30,7 +36,8 @@ pub const INVARIANT: Invariant<Event> = Invariant {
 struct ExactlyOnce {
     cluster: Cluster,
     /// The index at which each command took effect.
-    places: Table<u64>,
+    places: Table<(u64, EventRef)>,
+    cited: EventRef,
 }
 
 impl Monitor<Event> for ExactlyOnce {
@@ -46,16 +53,21 @@ impl Monitor<Event> for ExactlyOnce {
         let Event::Applied { index, command, effect: true, .. } = *note.event else {
             return Ok(());
         };
-        let place = *self.places.entry(command, || index);
+        let (place, event) = *self.places.entry(command, || (index, note.reference()));
         if place == index {
             return Ok(()); // on another server, or once more after a restart
         }
+        self.cited = event;
         let name = self.cluster.name(note.node);
         let message = format!(
             "{name} executed operation {} at log index {index}, a duplicate of index {place}",
             value_name(command)
         );
         Err(Breach { message, nodes: vec![note.node] })
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        vec![self.cited]
     }
 }
 

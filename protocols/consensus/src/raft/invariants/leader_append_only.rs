@@ -8,7 +8,9 @@
 use std::hash::Hasher;
 
 use rehearsal_protocols_common::events::consensus::Event;
-use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Invariant, Monitor, Note, hashed};
+use rehearsal_sim::invariant::{
+    Breach, Cluster, EventRef, Evidence, Invariant, Monitor, Note, hashed,
+};
 
 /// The property.
 pub const INVARIANT: Invariant<Event> = Invariant {
@@ -17,7 +19,12 @@ pub const INVARIANT: Invariant<Event> = Invariant {
     citation: "Ongaro & Ousterhout 2014, Figure 3 and Section 5.3",
     new: |cluster| {
         let leading = vec![None; cluster.names.len()];
-        Box::new(LeaderAppendOnly { cluster: cluster.clone(), examined: 0, leading })
+        Box::new(LeaderAppendOnly {
+            cluster: cluster.clone(),
+            examined: 0,
+            leading,
+            cited: EventRef::default(),
+        })
     },
 };
 
@@ -25,8 +32,9 @@ pub const INVARIANT: Invariant<Event> = Invariant {
 struct LeaderAppendOnly {
     cluster: Cluster,
     examined: u64,
-    /// Term and last index of every node that leads.
-    leading: Vec<Option<(u64, u64)>>,
+    /// The term, last index and election of every leader.
+    leading: Vec<Option<(u64, u64, EventRef)>>,
+    cited: EventRef,
 }
 
 impl Monitor<Event> for LeaderAppendOnly {
@@ -46,29 +54,36 @@ impl Monitor<Event> for LeaderAppendOnly {
         let leading = &mut self.leading[note.node.index()];
         let action = match (note.event, &mut *leading) {
             (Event::BecameLeader { term, last_index, .. }, _) => {
-                *leading = Some((*term, *last_index));
+                *leading = Some((*term, *last_index, note.reference()));
                 return Ok(());
             }
             (Event::SteppedDown { .. } | Event::Restored { .. } | Event::FoundDamage { .. }, _) => {
                 *leading = None;
                 return Ok(());
             }
-            (Event::Appended { index, .. }, Some((_, last_index))) if *index == *last_index + 1 => {
+            (Event::Appended { index, .. }, Some((_, last_index, _)))
+                if *index == *last_index + 1 =>
+            {
                 *last_index = *index;
                 self.examined += 1;
                 return Ok(());
             }
-            (Event::Appended { index, term, .. }, Some((_, last_index))) => {
+            (Event::Appended { index, term, .. }, Some((_, last_index, _))) => {
                 format!("wrote entry {index}@{term} to a log with last index {last_index}")
             }
-            (Event::Truncated { from }, Some((_, last_index))) => {
+            (Event::Truncated { from }, Some((_, last_index, _))) => {
                 format!("deleted log entries {from} to {last_index}")
             }
             _ => return Ok(()),
         };
-        let term = leading.map_or(0, |(term, _)| term);
+        let (term, _, election) = leading.unwrap_or_default();
+        self.cited = election;
         let message = format!("{} {action} as leader of term {term}", self.cluster.name(note.node));
         Err(Breach { message, nodes: vec![note.node] })
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        vec![self.cited]
     }
 }
 

@@ -15,7 +15,7 @@ use std::hash::Hasher;
 use rehearsal_protocols_common::configuration::Configuration;
 use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_sim::invariant::{
-    Breach, Cluster, Evidence, Invariant, Monitor, Note, Shared, hashed,
+    Breach, Cluster, EventRef, Evidence, Invariant, Monitor, Note, Shared, hashed,
 };
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::SortedMap;
@@ -41,6 +41,10 @@ pub const INVARIANT: Invariant<Event> = Invariant {
             configurations: Configurations::new(cluster),
             tenures: SortedMap::new(),
             quorum: None,
+            election: EventRef::default(),
+            announced: Milestones::default(),
+            replicated: Milestones::default(),
+            cited: Vec::new(),
         })
     },
 };
@@ -62,9 +66,39 @@ struct LeaderCompleteness {
     tenures: SortedMap<u64, Configuration>,
     /// The term of the latest `Stored`, and the index that a quorum has stored in it.
     quorum: Option<(u64, QuorumIndex)>,
+    /// The election of `leader`.
+    election: EventRef,
+    /// The events with which a leader announced commits.
+    announced: Milestones,
+    /// The events with which an index reached a quorum of disks.
+    replicated: Milestones,
+    cited: Vec<EventRef>,
+}
+
+/// The events that raised an index, with that index.
+#[derive(Clone, Debug, Default)]
+struct Milestones(Vec<(u64, EventRef)>);
+
+impl Milestones {
+    fn reach(&mut self, index: u64, event: EventRef) {
+        if self.0.last().is_none_or(|(highest, _)| *highest < index) {
+            self.0.push((index, event));
+        }
+    }
+
+    fn first_to_reach(&self, index: u64) -> Option<EventRef> {
+        self.0.iter().find(|(reached, _)| *reached >= index).map(|(_, event)| *event)
+    }
 }
 
 impl LeaderCompleteness {
+    /// Cites the commit of an index, and the entry that a node has or had there.
+    fn cite(&mut self, node: NodeId, index: u64) {
+        let commit = self.announced.first_to_reach(index);
+        let commit = commit.or_else(|| self.replicated.first_to_reach(index));
+        self.cited = vec![commit.unwrap_or_default(), self.mirror.get().appended(node, index)];
+    }
+
     /// Records a durable index. Returns the highest index that a quorum has stored in this term.
     fn store(&mut self, node: NodeId, index: u64, term: u64) -> u64 {
         let in_term = |stored: (u64, u64)| if stored.0 == term { stored.1 } else { 0 };
@@ -83,6 +117,7 @@ impl LeaderCompleteness {
     fn commit(&mut self, node: NodeId, index: u64, term: u64) -> Result<(), Breach> {
         let known = (self.committed.len() as u64).min(index);
         if known > 0 && !self.has(node, known) {
+            self.cite(node, known);
             let name = self.cluster.name(node);
             let message = format!(
                 "entry {index} of {name} was committed in term {term}, but its log conflicts \
@@ -120,10 +155,12 @@ impl LeaderCompleteness {
             == self.committed.get(before(index)).copied()
     }
 
-    fn require(&self, leader: NodeId, term: u64, index: u64) -> Result<(), Breach> {
+    fn require(&mut self, leader: NodeId, term: u64, index: u64) -> Result<(), Breach> {
         if index == 0 || self.has(leader, index) {
             return Ok(());
         }
+        self.cite(leader, index);
+        self.cited.push(self.election);
         let name = self.cluster.name(leader);
         let last = self.mirror.get().last_index(leader);
         let found = match self.mirror.get().cell(leader, index) {
@@ -192,9 +229,10 @@ impl Monitor<Event> for LeaderCompleteness {
                 self.quorum = None;
                 if self.leader.is_none_or(|(leads, _)| leads <= term) {
                     self.leader = Some((term, node));
+                    self.election = note.reference();
                 }
-                let earlier = self.committed_in.range(..term).next_back();
-                earlier.map_or(Ok(()), |(_, index)| self.require(node, term, *index))
+                let earlier = self.committed_in.range(..term).next_back().map(|(_, index)| *index);
+                earlier.map_or(Ok(()), |index| self.require(node, term, index))
             }
             Event::SteppedDown { .. } | Event::Restored { .. } | Event::FoundDamage { .. } => {
                 if self.leader.is_some_and(|(_, leader)| leader == node) {
@@ -213,13 +251,23 @@ impl Monitor<Event> for LeaderCompleteness {
                 }
                 let cell = self.mirror.get().cell(node, index);
                 match cell {
-                    Some(cell) if index > 0 && cell.term == term => self.commit(node, index, term),
+                    Some(cell) if index > 0 && cell.term == term => {
+                        self.replicated.reach(index, note.reference());
+                        self.commit(node, index, term)
+                    }
                     _ => Ok(()),
                 }
             }
-            Event::Committed { index, term, leader: true } => self.commit(node, index, term),
+            Event::Committed { index, term, leader: true } => {
+                self.announced.reach(index, note.reference());
+                self.commit(node, index, term)
+            }
             _ => Ok(()),
         }
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        self.cited.clone()
     }
 }
 

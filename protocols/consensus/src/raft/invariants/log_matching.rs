@@ -9,7 +9,7 @@ use std::hash::Hasher;
 
 use rehearsal_protocols_common::events::consensus::Event;
 use rehearsal_sim::invariant::{
-    Breach, Cluster, Invariant, Monitor, Note, Shared, counted, hashed,
+    Breach, Cluster, EventRef, Invariant, Monitor, Note, Shared, counted, hashed,
 };
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::SortedMap;
@@ -28,13 +28,14 @@ pub const INVARIANT: Invariant<Event> = Invariant {
             mirror: cluster.ghost(Mirror::new),
             first: Vec::new(),
             others: SortedMap::new(),
+            cited: Vec::new(),
         };
         counted("appended entries", |event| matches!(event, Event::Appended { .. }), monitor)
     },
 };
 
-/// A prefix, and the node that had it first.
-type Seen = (Cell, NodeId);
+/// A prefix, and the node and event that had it first.
+type Seen = (Cell, NodeId, EventRef);
 
 #[derive(Clone, Debug)]
 struct LogMatching {
@@ -44,18 +45,20 @@ struct LogMatching {
     first: Vec<Seen>,
     /// What was seen in further terms, by index and term.
     others: SortedMap<(u64, u64), Seen>,
+    cited: Vec<EventRef>,
 }
 
 impl LogMatching {
     /// Compares what a node has at an index with what was seen there before in that term.
-    fn compare(&mut self, node: NodeId, index: u64) -> Result<(), Breach> {
+    fn compare(&mut self, note: &Note<'_, Event>, index: u64) -> Result<(), Breach> {
+        let node = note.node;
         let Some(cell) = self.mirror.get().cell(node, index) else { return Ok(()) };
         let seen = match self.first.get(before(index)) {
             None => {
                 // Logs have no gaps, so this is the index right behind all seen before; unless it comes
                 // from a snapshot of entries that nobody ever had.
                 if self.first.len() == before(index) {
-                    self.first.push((cell, node));
+                    self.first.push((cell, node, note.reference()));
                     return Ok(());
                 }
                 let name = self.cluster.name(node);
@@ -64,12 +67,15 @@ impl LogMatching {
                 return Err(Breach { message, nodes: vec![node] });
             }
             Some(first) if first.0.term == cell.term => *first,
-            Some(_) => *self.others.entry((index, cell.term)).or_insert((cell, node)),
+            Some(_) => {
+                *self.others.entry((index, cell.term)).or_insert((cell, node, note.reference()))
+            }
         };
         if seen.0.prefix == cell.prefix {
             return Ok(());
         }
         let (other, term) = (seen.1, cell.term);
+        self.cited = vec![seen.2, self.mirror.get().appended(node, index)];
         let (name, others_name) = (self.cluster.name(node), self.cluster.name(other));
         let message = format!(
             "{others_name} and {name} both have term {term} at index {index}, but their \
@@ -98,11 +104,11 @@ impl Monitor<Event> for LogMatching {
                     format!("{name} wrote entry {index}@{term} to a log with last index {last}");
                 Err(Breach { message, nodes: vec![note.node] })
             }
-            Event::Appended { index, .. } => self.compare(note.node, *index),
+            Event::Appended { index, .. } => self.compare(note, *index),
             // The last prefix speaks for all before it, but the first difference says more.
             Event::Restored { base, entries, .. } => {
                 let last = base.index + entries.len() as u64;
-                (base.index.max(1)..=last).try_for_each(|index| self.compare(note.node, index))
+                (base.index.max(1)..=last).try_for_each(|index| self.compare(note, index))
             }
             Event::Snapshotted { base } => {
                 let cell = self.mirror.get().cell(note.node, base.index);
@@ -115,10 +121,14 @@ impl Monitor<Event> for LogMatching {
                 Err(Breach { message, nodes: vec![note.node] })
             }
             Event::Installed { base, last_index, .. } => {
-                (base.index..=*last_index).try_for_each(|index| self.compare(note.node, index))
+                (base.index..=*last_index).try_for_each(|index| self.compare(note, index))
             }
             _ => Ok(()),
         }
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        self.cited.clone()
     }
 }
 

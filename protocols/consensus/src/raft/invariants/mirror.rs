@@ -3,9 +3,13 @@
 //! `prefix(i) = mix(prefix(i - 1), term(i), command(i))`, so two logs agree up to an index exactly if
 //! their prefixes there are equal: comparing whole logs costs one comparison.
 
+use std::hash::{Hash, Hasher};
+
 use rehearsal_protocols_common::events::consensus::{Base, Event};
-use rehearsal_sim::invariant::{Cluster, Ghost, Note};
+use rehearsal_sim::invariant::{Cluster, EventRef, Ghost, Note};
 use rehearsal_sim::protocol::NodeId;
+
+use crate::invariants::before;
 
 /// What a node has at one index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -67,11 +71,19 @@ impl Log {
 }
 
 /// The logs of all nodes.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug)]
 pub(super) struct Mirror {
     logs: Vec<Log>,
+    /// By node and index, the latest `Appended`, even if the node has since lost that entry.
+    appends: Vec<Vec<EventRef>>,
     /// The last event appended an entry behind a gap, which is not mirrored.
     pub(super) has_gap: bool,
+}
+
+impl Hash for Mirror {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        (&self.logs, self.has_gap).hash(hasher);
+    }
 }
 
 impl Ghost<Event> for Mirror {
@@ -106,6 +118,11 @@ impl Ghost<Event> for Mirror {
                 self.has_gap = log.last_index() + 1 != *index;
                 if !self.has_gap {
                     log.push(*term, *command);
+                    let (appends, place) = (&mut self.appends[note.node.index()], before(*index));
+                    if appends.len() <= place {
+                        appends.resize(2 * place + 64, EventRef::default());
+                    }
+                    appends[place] = note.reference();
                 }
             }
             _ => {}
@@ -115,7 +132,14 @@ impl Ghost<Event> for Mirror {
 
 impl Mirror {
     pub(super) fn new(cluster: &Cluster) -> Mirror {
-        Mirror { logs: vec![Log::behind(Base::default()); cluster.names.len()], has_gap: false }
+        let nodes = cluster.names.len();
+        let logs = vec![Log::behind(Base::default()); nodes];
+        Mirror { logs, appends: vec![Vec::new(); nodes], has_gap: false }
+    }
+
+    /// The event with which a node last appended an entry at an index.
+    pub(super) fn appended(&self, node: NodeId, index: u64) -> EventRef {
+        self.appends[node.index()].get(before(index)).copied().unwrap_or_default()
     }
 
     /// The index of a node's last entry.

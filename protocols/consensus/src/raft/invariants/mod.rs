@@ -96,7 +96,28 @@ mod tests {
 
     use super::testing::{appended, committed, configured, leads, restored};
     use super::*;
-    use crate::invariants::testing::assert_examined;
+    use crate::invariants::testing::{assert_examined, cited};
+
+    #[test]
+    fn breaches_cite_the_events_that_they_contradict() {
+        let start = [
+            (1, appended(1, 1)),
+            (0, leads(2, 0, 0)),
+            (0, appended(1, 2)),
+            (0, appended(2, 2)),
+            (0, committed(1, 2)),
+            (0, committed(2, 2)),
+        ];
+        let cited =
+            |invariant, more: &[(u32, Event)]| cited(invariant, &[&start[..], more].concat());
+        assert_eq!(cited(&election_safety::INVARIANT, &[(1, leads(2, 1, 1))]), [2]);
+        assert_eq!(cited(&leader_append_only::INVARIANT, &[(0, appended(1, 2))]), [2]);
+        assert_eq!(cited(&log_matching::INVARIANT, &[(1, appended(2, 2))]), [4, 7]);
+        assert_eq!(cited(&terms_grow::INVARIANT, &[(0, restored(&[1]))]), [2]);
+        // The conflicting entry is cited even after a restart.
+        let stale = [(1, appended(2, 1)), (1, restored(&[1, 1])), (1, leads(3, 2, 1))];
+        assert_eq!(cited(&leader_completeness::INVARIANT, &stale), [6, 7, 9]);
+    }
 
     #[test]
     fn evidence_excludes_boots() {

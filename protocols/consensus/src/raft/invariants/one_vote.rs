@@ -7,7 +7,9 @@
 use std::hash::Hasher;
 
 use rehearsal_protocols_common::events::consensus::{Base, Event};
-use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted, hashed};
+use rehearsal_sim::invariant::{
+    Breach, Cluster, EventRef, Invariant, Monitor, Note, counted, hashed,
+};
 use rehearsal_sim::protocol::NodeId;
 
 /// The property.
@@ -16,7 +18,11 @@ pub const INVARIANT: Invariant<Event> = Invariant {
     sentence: "a server votes for at most one candidate per term, and never in an earlier term",
     citation: "Ongaro & Ousterhout 2014, Figure 2 and Section 5.2",
     new: |cluster| {
-        let monitor = OneVote { cluster: cluster.clone(), votes: vec![None; cluster.names.len()] };
+        let monitor = OneVote {
+            cluster: cluster.clone(),
+            votes: vec![None; cluster.names.len()],
+            cited: EventRef::default(),
+        };
         counted("votes", |event| matches!(event, Event::VoteGranted { .. }), monitor)
     },
 };
@@ -25,7 +31,8 @@ pub const INVARIANT: Invariant<Event> = Invariant {
 struct OneVote {
     cluster: Cluster,
     /// The latest vote of each node: term and candidate.
-    votes: Vec<Option<(u64, NodeId)>>,
+    votes: Vec<Option<(u64, NodeId, EventRef)>>,
+    cited: EventRef,
 }
 
 impl Monitor<Event> for OneVote {
@@ -49,11 +56,12 @@ impl Monitor<Event> for OneVote {
             }
             _ => return Ok(()),
         };
-        let latest = self.votes[note.node.index()].replace((term, candidate));
-        let Some((earlier, other)) = latest else { return Ok(()) };
+        let latest = self.votes[note.node.index()].replace((term, candidate, note.reference()));
+        let Some((earlier, other, event)) = latest else { return Ok(()) };
         if term > earlier || (term, candidate) == (earlier, other) {
             return Ok(());
         }
+        self.cited = event;
         let name = |node| self.cluster.name(node);
         let message = format!(
             "{} voted for {} in term {term} after it voted for {} in term {earlier}",
@@ -62,6 +70,10 @@ impl Monitor<Event> for OneVote {
             name(other)
         );
         Err(Breach { message, nodes: vec![note.node, other, candidate] })
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        vec![self.cited]
     }
 }
 

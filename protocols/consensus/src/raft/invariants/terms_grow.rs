@@ -8,7 +8,9 @@
 use std::hash::Hasher;
 
 use rehearsal_protocols_common::events::consensus::{Base, Event};
-use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted, hashed};
+use rehearsal_sim::invariant::{
+    Breach, Cluster, EventRef, Invariant, Monitor, Note, counted, hashed,
+};
 
 /// The property.
 pub const INVARIANT: Invariant<Event> = Invariant {
@@ -17,8 +19,9 @@ pub const INVARIANT: Invariant<Event> = Invariant {
     citation: "Ongaro & Ousterhout 2014, Figure 2 and Section 5.1",
     new: |cluster| {
         let nodes = cluster.names.len();
-        let (terms, commits) = (vec![0; nodes], vec![0; nodes]);
-        let monitor = TermsGrow { cluster: cluster.clone(), terms, commits };
+        let (terms, commits) = (vec![Level::default(); nodes], vec![Level::default(); nodes]);
+        let monitor =
+            TermsGrow { cluster: cluster.clone(), terms, commits, cited: EventRef::default() };
         counted(
             "updates",
             |event| matches!(event, Event::BecameLeader { .. } | Event::Committed { .. }),
@@ -27,12 +30,16 @@ pub const INVARIANT: Invariant<Event> = Invariant {
     },
 };
 
+/// A term or commit index, and the first event that showed it.
+type Level = (u64, EventRef);
+
 #[derive(Clone, Debug)]
 struct TermsGrow {
     cluster: Cluster,
     /// The latest term that each node showed.
-    terms: Vec<u64>,
-    commits: Vec<u64>,
+    terms: Vec<Level>,
+    commits: Vec<Level>,
+    cited: EventRef,
 }
 
 impl Monitor<Event> for TermsGrow {
@@ -55,6 +62,11 @@ impl Monitor<Event> for TermsGrow {
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
         let node = note.node.index();
         let (shown, commit) = (&mut self.terms[node], &mut self.commits[node]);
+        let raise = |level: &mut Level, to: u64| {
+            if to > level.0 {
+                *level = (to, note.reference());
+            }
+        };
         // What is shown is durable: a leader's own vote, and what is noted when the disk is done.
         let (term, index) = match *note.event {
             // A disk with nothing on it: a new server under an old name, or an old one whose disk was
@@ -62,29 +74,29 @@ impl Monitor<Event> for TermsGrow {
             Event::Restored { term: 0, base: Base { index: 0, .. }, ref entries }
                 if entries.is_empty() =>
             {
-                (*shown, *commit) = (0, 0);
+                (*shown, *commit) = Default::default();
                 return Ok(());
             }
             Event::Restored { term, base, .. } => {
-                *commit = base.index;
+                *commit = (base.index, note.reference());
                 (term, None)
             }
             Event::FoundDamage { .. } => {
-                *commit = 0;
+                *commit = Level::default();
                 return Ok(());
             }
             // Noted when the disk is done, and so perhaps late, after a later term is known.
             Event::VoteGranted { term, .. } | Event::Stored { term, .. } => {
-                *shown = term.max(*shown);
+                raise(shown, term);
                 return Ok(());
             }
             Event::BecameLeader { term, .. } => (term, None),
             Event::Committed { index, term, leader: true } => (term, Some(index)),
             // A follower may hear of a term and of a commit at once, and forget the term in a crash.
-            Event::Committed { index, .. } => (*shown, Some(index)),
+            Event::Committed { index, .. } => (shown.0, Some(index)),
             Event::Installed { term, base, .. } => {
-                *commit = base.index.max(*commit);
-                if term >= *shown {
+                raise(commit, base.index);
+                if term >= shown.0 {
                     return Ok(()); // heard of, and perhaps not durable yet
                 }
                 (term, None)
@@ -92,16 +104,22 @@ impl Monitor<Event> for TermsGrow {
             _ => return Ok(()),
         };
         let name = self.cluster.name(note.node);
-        let message = if term < *shown {
-            format!("the term of {name} decreased from {shown} to {term}")
-        } else if let Some(index) = index.filter(|index| index < commit) {
-            format!("the commit index of {name} decreased from {commit} to {index}")
+        let message = if term < shown.0 {
+            self.cited = shown.1;
+            format!("the term of {name} decreased from {} to {term}", shown.0)
+        } else if let Some(index) = index.filter(|index| *index < commit.0) {
+            self.cited = commit.1;
+            format!("the commit index of {name} decreased from {} to {index}", commit.0)
         } else {
-            *shown = term;
-            *commit = index.unwrap_or(*commit);
+            raise(shown, term);
+            raise(commit, index.unwrap_or(0));
             return Ok(());
         };
         Err(Breach { message, nodes: vec![note.node] })
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        vec![self.cited]
     }
 }
 

@@ -3,7 +3,7 @@
 //! Whether a lease has ended is for the server's clock to say, which may be wrong; that is what tokens
 //! are for. Cost: one grant for every lock.
 
-use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
+use rehearsal_sim::invariant::{Breach, Cluster, EventRef, Invariant, Monitor, Note, counted};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::SortedMap;
 
@@ -17,7 +17,11 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
         counted(
             "grants",
             |event| matches!(event, Event::Granted { .. }),
-            GrantedWhenFree { cluster: cluster.clone(), held: SortedMap::new() },
+            GrantedWhenFree {
+                cluster: cluster.clone(),
+                held: SortedMap::new(),
+                cited: EventRef::default(),
+            },
         )
     },
 };
@@ -25,14 +29,19 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
 struct GrantedWhenFree {
     cluster: Cluster,
     /// By lock: the token, and who holds it.
-    held: SortedMap<u64, (u64, NodeId)>,
+    held: SortedMap<u64, (u64, NodeId, EventRef)>,
+    cited: EventRef,
 }
 
 impl Monitor<Event> for GrantedWhenFree {
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
         match *note.event {
             Event::Granted { lock, token, to } => {
-                let Some((held, by)) = self.held.insert(lock, (token, to)) else { return Ok(()) };
+                let Some((held, by, grant)) = self.held.insert(lock, (token, to, note.reference()))
+                else {
+                    return Ok(());
+                };
+                self.cited = grant;
                 let name = |node| self.cluster.name(node);
                 let message = format!(
                     "{} granted lock {lock} to {} with token {token} while {} held it with \
@@ -44,12 +53,16 @@ impl Monitor<Event> for GrantedWhenFree {
                 Err(Breach { message, nodes: vec![note.node, to, by] })
             }
             Event::Released { lock, token } | Event::Expired { lock, token } => {
-                if self.held.get(&lock).is_some_and(|(held, _)| *held == token) {
+                if self.held.get(&lock).is_some_and(|(held, ..)| *held == token) {
                     self.held.remove(&lock);
                 }
                 Ok(())
             }
             Event::Wrote { .. } => Ok(()),
         }
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        vec![self.cited]
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Cost: one token for every lock.
 
-use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
+use rehearsal_sim::invariant::{Breach, Cluster, EventRef, Invariant, Monitor, Note, counted};
 use rehearsal_sim::sorted::SortedMap;
 
 use crate::lock::Event;
@@ -15,7 +15,11 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
         counted(
             "grants",
             |event| matches!(event, Event::Granted { .. }),
-            TokensGrow { cluster: cluster.clone(), last: SortedMap::new() },
+            TokensGrow {
+                cluster: cluster.clone(),
+                last: SortedMap::new(),
+                cited: EventRef::default(),
+            },
         )
     },
 };
@@ -23,19 +27,25 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
 struct TokensGrow {
     cluster: Cluster,
     /// By lock.
-    last: SortedMap<u64, u64>,
+    last: SortedMap<u64, (u64, EventRef)>,
+    cited: EventRef,
 }
 
 impl Monitor<Event> for TokensGrow {
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
         let Event::Granted { lock, token, .. } = *note.event else { return Ok(()) };
-        let last = self.last.entry(lock).or_default();
+        let (last, event) = self.last.entry(lock).or_default();
         if token > *last {
-            *last = token;
+            (*last, *event) = (token, note.reference());
             return Ok(());
         }
+        self.cited = *event;
         let name = self.cluster.name(note.node);
         let message = format!("{name} granted lock {lock} with token {token} after token {last}");
         Err(Breach { message, nodes: vec![note.node] })
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        vec![self.cited]
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Cost: one token for every cell.
 
-use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
+use rehearsal_sim::invariant::{Breach, Cluster, EventRef, Invariant, Monitor, Note, counted};
 use rehearsal_sim::sorted::SortedMap;
 
 use crate::lock::Event;
@@ -15,7 +15,11 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
         counted(
             "writes",
             |event| matches!(event, Event::Wrote { .. }),
-            WritesFollowTokens { cluster: cluster.clone(), last: SortedMap::new() },
+            WritesFollowTokens {
+                cluster: cluster.clone(),
+                last: SortedMap::new(),
+                cited: EventRef::default(),
+            },
         )
     },
 };
@@ -23,20 +27,26 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
 struct WritesFollowTokens {
     cluster: Cluster,
     /// By cell.
-    last: SortedMap<u64, u64>,
+    last: SortedMap<u64, (u64, EventRef)>,
+    cited: EventRef,
 }
 
 impl Monitor<Event> for WritesFollowTokens {
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
         let Event::Wrote { cell, token } = *note.event else { return Ok(()) };
-        let last = self.last.entry(cell).or_default();
+        let (last, event) = self.last.entry(cell).or_default();
         if token >= *last {
-            *last = token;
+            (*last, *event) = (token, note.reference());
             return Ok(());
         }
+        self.cited = *event;
         let name = self.cluster.name(note.node);
         let message =
             format!("{name} accepted a write to cell {cell} with token {token} after token {last}");
         Err(Breach { message, nodes: vec![note.node] })
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        vec![self.cited]
     }
 }

@@ -1,7 +1,7 @@
 //! Tracks each participant's promises: checks them at a restart, and measures the time in doubt.
 
 use rehearsal_sim::assessment::Assessment;
-use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Monitor, Note};
+use rehearsal_sim::invariant::{Breach, Cluster, EventRef, Evidence, Monitor, Note};
 use rehearsal_sim::time::{SimTime, Span};
 
 use crate::transactions::message::Event;
@@ -11,9 +11,9 @@ use crate::transactions::service::TxnId;
 enum State {
     #[default]
     Unprepared,
-    InDoubt(SimTime),
+    InDoubt(SimTime, EventRef),
     Decided,
-    Acknowledged,
+    Acknowledged(EventRef),
 }
 
 pub(super) struct Durability {
@@ -23,6 +23,7 @@ pub(super) struct Durability {
     longest: Span,
     last_blocked: SimTime,
     examined: u64,
+    cited: EventRef,
 }
 
 impl Durability {
@@ -33,6 +34,7 @@ impl Durability {
             longest: Span::ZERO,
             last_blocked: SimTime::ZERO,
             examined: 0,
+            cited: EventRef::default(),
         }
     }
 }
@@ -43,25 +45,28 @@ impl Monitor<Event> for Durability {
         match note.event {
             Event::VotedYes(id) => {
                 if let state @ State::Unprepared = id.entry(states) {
-                    *state = State::InDoubt(note.at);
+                    *state = State::InDoubt(note.at, note.reference());
                 }
             }
             Event::Decided(id, _) => {
-                if let State::InDoubt(since) = std::mem::replace(id.entry(states), State::Decided) {
+                if let State::InDoubt(since, _) =
+                    std::mem::replace(id.entry(states), State::Decided)
+                {
                     self.longest = self.longest.max(note.at.since(since));
                 }
             }
-            Event::Acknowledged(id) => *id.entry(states) = State::Acknowledged,
+            Event::Acknowledged(id) => *id.entry(states) = State::Acknowledged(note.reference()),
             Event::Blocked => self.last_blocked = note.at,
             Event::Recovered { prepared, committed } => {
                 for (id, state) in (0..).map(TxnId).zip(&*states) {
-                    let (recovered, promise) = match state {
-                        State::InDoubt(_) => (prepared, "yes vote"),
-                        State::Acknowledged => (committed, "acknowledged commit"),
+                    let (recovered, promise, event) = match state {
+                        State::InDoubt(_, event) => (prepared, "yes vote", event),
+                        State::Acknowledged(event) => (committed, "acknowledged commit", event),
                         _ => continue,
                     };
                     self.examined += 1;
                     if recovered.binary_search(&id).is_err() {
+                        self.cited = *event;
                         let name = self.cluster.name(note.node);
                         let message = format!("{name} restarted without its {promise} for {id:?}");
                         return Err(Breach { message, nodes: vec![note.node] });
@@ -69,7 +74,7 @@ impl Monitor<Event> for Durability {
                 }
                 for id in prepared {
                     if let state @ (State::Unprepared | State::Decided) = id.entry(states) {
-                        *state = State::InDoubt(note.at);
+                        *state = State::InDoubt(note.at, note.reference());
                     }
                 }
             }
@@ -85,7 +90,7 @@ impl Monitor<Event> for Durability {
     fn finish(&mut self, run: &mut Assessment) -> Result<(), Breach> {
         let (mut open, mut is_blocked) = (0, false);
         for state in self.states.iter().flatten() {
-            if let State::InDoubt(since) = *state {
+            if let State::InDoubt(since, _) = *state {
                 open += 1;
                 is_blocked |= since < self.last_blocked;
                 self.longest = self.longest.max(SimTime(run.elapsed().0).since(since));
@@ -100,5 +105,9 @@ impl Monitor<Event> for Durability {
             run.warn("participants were still in doubt at the end");
         }
         Ok(())
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        vec![self.cited]
     }
 }

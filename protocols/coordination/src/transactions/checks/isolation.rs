@@ -1,10 +1,10 @@
 //! Records the clients' history, and passes it to the list-append checker when the run ends.
 
 use rehearsal_sim::assessment::Assessment;
-use rehearsal_sim::check::Verdict;
 use rehearsal_sim::check::transactions::{Demand, Level, Micro, Transactions, list_append};
+use rehearsal_sim::check::{Bar, Verdict};
 use rehearsal_sim::history::CallId;
-use rehearsal_sim::invariant::{Breach, Evidence, Monitor, Note};
+use rehearsal_sim::invariant::{Breach, EventRef, Evidence, Monitor, Note};
 use rehearsal_sim::service::Outcome;
 
 use crate::transactions::client::is_lost_read;
@@ -18,6 +18,9 @@ pub(super) struct Isolation {
     calls: Vec<CallId>,
     reads: u64,
     is_saga: bool,
+    /// The `Finished` event of each transaction.
+    finished: Vec<EventRef>,
+    cited: Vec<EventRef>,
 }
 
 impl Monitor<Event> for Isolation {
@@ -46,6 +49,7 @@ impl Monitor<Event> for Isolation {
                     }
                 };
                 self.history.end(*id.entry(&mut self.calls), outcome, note.at);
+                *id.entry(&mut self.finished) = note.reference();
             }
             _ => {}
         }
@@ -81,9 +85,16 @@ impl Monitor<Event> for Isolation {
                 );
             }
             Verdict::Fail(explanation) => {
+                // Each transaction is a client of its own.
+                let finished = |bar: &Bar| self.finished.get(bar.client as usize).copied();
+                self.cited = explanation.bars.iter().filter_map(finished).collect();
                 return Err(Breach { message: explanation.sentence, nodes: Vec::new() });
             }
         }
         Ok(())
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        self.cited.clone()
     }
 }

@@ -1,7 +1,7 @@
 //! End-to-end accounting: gives every record exactly one outcome when the run ends.
 
 use rehearsal_sim::assessment::Assessment;
-use rehearsal_sim::invariant::{Breach, Evidence, Invariant, Monitor, Note, Shared};
+use rehearsal_sim::invariant::{Breach, EventRef, Evidence, Invariant, Monitor, Note, Shared};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{SimTime, Span};
@@ -17,7 +17,7 @@ pub(super) const ACKNOWLEDGED_SURVIVES: Invariant<Event> = Invariant {
     citation: "Kafka's design documentation, Availability and Durability Guarantees",
     new: |cluster| {
         let ledger = cluster.ghost(|_| Ledger::default());
-        Box::new(Accounting { ledger, crashes: Crashes::default(), examined: 0 })
+        Box::new(Accounting { ledger, crashes: Crashes::default(), examined: 0, cited: Vec::new() })
     },
 };
 
@@ -43,6 +43,7 @@ struct Accounting {
     ledger: Shared<Ledger>,
     crashes: Crashes,
     examined: u64,
+    cited: Vec<EventRef>,
 }
 
 /// Locates every record, by ID.
@@ -169,7 +170,7 @@ impl Monitor<Event> for Accounting {
         let ledger = self.ledger.get();
         let locations = locate(&ledger, &self.crashes, SimTime::ZERO + run.elapsed());
         let mut undelivered = SortedMap::<_, u64>::new();
-        let (mut sent, mut aborted_reads, mut missing) = (0, 0, Vec::<&Entry>::new());
+        let (mut sent, mut aborted_reads, mut missing) = (0, 0, Vec::new());
         for (entry, location) in
             ledger.entries.iter().zip(&locations).filter(|(e, _)| e.status != Status::NotCreated)
         {
@@ -181,7 +182,7 @@ impl Monitor<Event> for Accounting {
             if entry.status == Status::Acknowledged {
                 self.examined += 1;
                 let is_missing = location.place == Place::Missing && !location.is_in_network;
-                missing.extend(is_missing.then_some(entry));
+                missing.extend(is_missing.then_some((entry, location.partition)));
             }
         }
         let sum = |prefix| {
@@ -220,7 +221,9 @@ impl Monitor<Event> for Accounting {
                 &[ACKNOWLEDGED_SURVIVES.name],
                 "it requires acks=all and clean elections",
             );
-        } else if let Some(first) = missing.first() {
+        } else if let Some((first, partition)) = missing.first() {
+            let election = partition.and_then(|id| ledger.elections.get(&id).copied());
+            self.cited = vec![first.outcome, election.unwrap_or_default()];
             let message = format!(
                 "the log lacks {} of the acknowledged records; the first was sent at {}",
                 missing.len(),
@@ -229,5 +232,9 @@ impl Monitor<Event> for Accounting {
             return Err(Breach { message, nodes: vec![NodeId(first.producer)] });
         }
         Ok(())
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        self.cited.clone()
     }
 }

@@ -2,8 +2,9 @@
 //! Jepsen's Kafka workload.
 
 use rehearsal_sim::assessment::Assessment;
+use rehearsal_sim::check::Bar;
 use rehearsal_sim::check::log::{Batch, LogHistory, LogOp, LogRules, LogStep, log};
-use rehearsal_sim::invariant::{Breach, Evidence, Invariant, Monitor, Note, Shared};
+use rehearsal_sim::invariant::{Breach, EventRef, Evidence, Invariant, Monitor, Note, Shared};
 use rehearsal_sim::service::Outcome;
 use rehearsal_sim::sort::CompactSort;
 use rehearsal_sim::sorted::SortedMap;
@@ -25,6 +26,8 @@ pub(super) const NO_LOG_ANOMALIES: Invariant<Event> = Invariant {
             sends: SortedMap::new(),
             polls: Vec::new(),
             polled: 0,
+            poll_events: Vec::new(),
+            cited: Vec::new(),
         })
     },
 };
@@ -48,6 +51,9 @@ struct Recorder {
     sends: SortedMap<u64, LogStep>,
     polls: Vec<Operation>,
     polled: u64,
+    /// The time, node and event of each poll.
+    poll_events: Vec<(SimTime, u32, EventRef)>,
+    cited: Vec<EventRef>,
 }
 
 /// The checker calls partition 2 of the first topic `k2`, and of the second topic `k1002`.
@@ -70,6 +76,14 @@ fn is_permitted(anomaly: &str, waived: &Waived) -> bool {
 }
 
 impl Recorder {
+    /// The event that completed an operation of the history.
+    fn event_of(&self, bar: &Bar) -> Option<EventRef> {
+        let ledger = self.ledger.get();
+        let sends = ledger.entries.iter().map(|it| (it.created, it.producer, it.outcome));
+        let mut all = self.poll_events.iter().copied().chain(sends);
+        all.find(|(at, node, _)| (at.0, *node) == (bar.called_ns, bar.client)).map(|it| it.2)
+    }
+
     fn history(&mut self) -> LogHistory {
         let ledger = self.ledger.get();
         let mut operations = std::mem::take(&mut self.polls);
@@ -139,6 +153,7 @@ impl Monitor<Event> for Recorder {
                     .collect();
                 let poll = LogStep::Poll(vec![Batch { key: key(polled.partition), records }]);
                 self.polls.push((note.at, note.node.0, vec![poll], Outcome::Ok(())));
+                self.poll_events.push((note.at, note.node.0, note.reference()));
                 self.polled += polled.records().len() as u64;
             }
             _ => {}
@@ -173,8 +188,12 @@ impl Monitor<Event> for Recorder {
         }
         let forbidden =
             problems.into_iter().find(|p| !p.is_allowed && !is_permitted(&p.name, waived));
-        forbidden.map_or(Ok(()), |problem| {
-            Err(Breach { message: problem.explanation.sentence, nodes: Vec::new() })
-        })
+        let Some(problem) = forbidden else { return Ok(()) };
+        self.cited = problem.explanation.bars.iter().filter_map(|bar| self.event_of(bar)).collect();
+        Err(Breach { message: problem.explanation.sentence, nodes: Vec::new() })
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        self.cited.clone()
     }
 }

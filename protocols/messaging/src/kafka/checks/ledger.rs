@@ -1,6 +1,6 @@
 //! Follows every record from the producing application to the consuming one.
 
-use rehearsal_sim::invariant::{Ghost, Note};
+use rehearsal_sim::invariant::{EventRef, Ghost, Note};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::service::Outcome;
 use rehearsal_sim::sorted::SortedMap;
@@ -54,6 +54,8 @@ pub(super) struct Entry {
     pub(super) processed_at: u64,
     pub(super) producer: u32,
     pub(super) status: Status,
+    /// The event that acknowledged, aborted or failed it.
+    pub(super) outcome: EventRef,
     pub(super) is_processed: bool,
     pub(super) is_duplicated: bool,
     pub(super) is_compacted: bool,
@@ -72,6 +74,8 @@ pub(super) struct Waived {
 
 #[derive(Default)]
 pub(super) struct Ledger {
+    /// The latest election in each partition.
+    pub(super) elections: SortedMap<TopicPartition, EventRef>,
     /// By record ID.
     pub(super) entries: Vec<Entry>,
     /// The first record ID and the route of each call.
@@ -143,12 +147,12 @@ impl Ghost<Event> for Ledger {
             Observed::Acknowledged { records, offset, .. }
                 if !self.open.contains_key(&note.node) =>
             {
-                self.set(records.iter().map(|record| record.id), Status::Acknowledged, note.at);
+                self.set(records.iter().map(|record| record.id), Status::Acknowledged, note);
                 if offset.is_none() {
                     self.unconfirmed.extend(records.iter().map(|record| (note.at, record.id)));
                 }
             }
-            Observed::SendFailed(ids) => self.set(ids.iter().copied(), Status::Failed, note.at),
+            Observed::SendFailed(ids) => self.set(ids.iter().copied(), Status::Failed, note),
             Observed::TransactionEnded(outcome) => self.end_transaction(note, outcome),
             Observed::ConsumerStarted { may_skip, is_read_committed, deadline } => {
                 self.waived.completeness |= may_skip;
@@ -185,6 +189,7 @@ impl Ledger {
         self.logs.read(note.event, note.node, note.at, |record| record.id);
         match &note.event.0 {
             Observed::Elected(replica, _) => {
+                self.elections.insert(replica.partition, note.reference());
                 // Losing committed offsets only repeats records, which is always permitted.
                 self.waived.all |= replica.unclean_epoch > 0
                     && (!replica.partition.is_internal() || !self.open.is_empty());
@@ -205,8 +210,12 @@ impl Ledger {
         }
     }
 
-    fn set(&mut self, ids: impl Iterator<Item = u64>, status: Status, now: SimTime) {
-        ids.for_each(|id| self.entries[index(id)].settle(status, now));
+    fn set(&mut self, ids: impl Iterator<Item = u64>, status: Status, note: &Note<'_, Event>) {
+        for id in ids {
+            let entry = &mut self.entries[index(id)];
+            entry.settle(status, note.at);
+            entry.outcome = note.reference();
+        }
     }
 
     fn end_transaction(&mut self, note: &Note<'_, Event>, outcome: &Outcome<()>) {
@@ -216,7 +225,7 @@ impl Ledger {
             Outcome::Failed => Status::Aborted,
             Outcome::Unknown => Status::Failed,
         };
-        self.set(ids.iter().copied(), status, note.at);
+        self.set(ids.iter().copied(), status, note);
         self.ended.push((ids, outcome.clone()));
     }
 

@@ -2,7 +2,9 @@
 
 use rehearsal_sim::authoring::{Checked, Checks, ClusterState};
 use rehearsal_sim::holds;
-use rehearsal_sim::invariant::{Breach, Cluster, Ghost, Invariant, Monitor, Note, Shared, counted};
+use rehearsal_sim::invariant::{
+    Breach, Cluster, EventRef, Ghost, Invariant, Monitor, Note, Shared, counted,
+};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::SortedMap;
 
@@ -39,6 +41,7 @@ struct Commit {
     extent: Extent,
     node: NodeId,
     epoch: u64,
+    event: EventRef,
 }
 
 /// A partition's committed batches by offset, since its last unclean election.
@@ -86,7 +89,12 @@ impl Ghost<Event> for Histories {
                     match commits.get(index).filter(|commit| commit.extent.start < extent.end) {
                         None => commits.insert(
                             index,
-                            Commit { extent, node: note.node, epoch: replica.epoch },
+                            Commit {
+                                extent,
+                                node: note.node,
+                                epoch: replica.epoch,
+                                event: note.reference(),
+                            },
                         ),
                         Some(commit) if commit.extent != extent => {
                             self.contradicted = Some(*commit);
@@ -140,6 +148,10 @@ impl Monitor<Event> for Watch {
             message: format!("{culprit} {action} {extent:?}, which {witness} had committed"),
             nodes: vec![note.node, node],
         })
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        self.histories.get().contradicted.iter().map(|commit| commit.event).collect()
     }
 }
 

@@ -4,7 +4,9 @@ use std::ops::RangeInclusive;
 
 use rehearsal_protocols_messaging::kafka::checks::shared::{Crashes, LOSS_UNKNOWN};
 use rehearsal_sim::assessment::Assessment;
-use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Invariant, Monitor, Note, Shared};
+use rehearsal_sim::invariant::{
+    Breach, Cluster, EventRef, Evidence, Invariant, Monitor, Note, Shared,
+};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::SimTime;
@@ -12,6 +14,7 @@ use rehearsal_sim::time::SimTime;
 use super::ledger::{Count, Ledger};
 use super::outcomes::{Outcome, Outcomes};
 use super::{Event, delays, replication};
+use crate::pipeline::job::MAX_SPLIT;
 
 pub(crate) const INVARIANTS: &[Invariant<Event>] = &[
     Invariant {
@@ -36,13 +39,15 @@ pub(crate) const INVARIANTS: &[Invariant<Event>] = &[
     replication::REPLICAS_AGREE,
 ];
 
-/// Returns the description of a violation.
-type Check = fn(&Outcomes<'_>, &mut Assessment) -> Option<String>;
+/// The description of a violation, and the events behind it.
+type Problem = (String, Vec<EventRef>);
+type Check = fn(&Outcomes<'_>, &mut Assessment) -> Option<Problem>;
 
 struct AtEnd {
     ledger: Shared<Ledger>,
     crashes: Crashes,
     check: Check,
+    cited: Vec<EventRef>,
 }
 
 fn monitor(cluster: &Cluster, check: Check) -> Box<dyn Monitor<Event>> {
@@ -50,6 +55,7 @@ fn monitor(cluster: &Cluster, check: Check) -> Box<dyn Monitor<Event>> {
         ledger: cluster.ghost(|_| Ledger::default()),
         crashes: Crashes::default(),
         check,
+        cited: Vec::new(),
     })
 }
 
@@ -72,8 +78,14 @@ impl Monitor<Event> for AtEnd {
 
     fn finish(&mut self, run: &mut Assessment) -> Result<(), Breach> {
         let (ledger, end) = (self.ledger.get(), SimTime::ZERO + run.elapsed());
-        (self.check)(&Outcomes::new(&ledger, &self.crashes, end), run)
-            .map_or(Ok(()), |message| Err(Breach { message, nodes: Vec::new() }))
+        let problem = (self.check)(&Outcomes::new(&ledger, &self.crashes, end), run);
+        let Some((message, events)) = problem else { return Ok(()) };
+        self.cited = events;
+        Err(Breach { message, nodes: Vec::new() })
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        self.cited.clone()
     }
 }
 
@@ -93,13 +105,19 @@ fn report_outcomes(outcomes: &Outcomes<'_>, run: &mut Assessment) {
     }
 }
 
-fn find(outcomes: &Outcomes<'_>, wrong: RangeInclusive<Outcome>) -> Option<String> {
+fn find(outcomes: &Outcomes<'_>, wrong: RangeInclusive<Outcome>) -> Option<Problem> {
     let mut found = outcomes.all().filter(move |(_, outcome)| wrong.contains(outcome));
     let (id, outcome) = found.next()?;
-    Some(format!("record {id} was {}; affected records: {}", outcome.names().1, found.count() + 1))
+    let message =
+        format!("record {id} was {}; affected records: {}", outcome.names().1, found.count() + 1);
+    let mut items = outcomes.ledger.items().filter(|(item, ..)| item / MAX_SPLIT == id);
+    let affected =
+        items.find(|&(id, record, item)| outcomes.of_item(id, record, item).0 == outcome);
+    let events = affected.into_iter().flat_map(|(.., item)| item.events);
+    Some((message, events.chain(outcomes.ledger.records.get(&id).map(|it| it.event)).collect()))
 }
 
-fn no_loss(outcomes: &Outcomes<'_>, run: &mut Assessment) -> Option<String> {
+fn no_loss(outcomes: &Outcomes<'_>, run: &mut Assessment) -> Option<Problem> {
     report_outcomes(outcomes, run);
     if run.metric("in_flight") + run.metric("in_open_windows") > 0
         && outcomes.ledger.logs.may_be_destroyed(outcomes.crashes, run)
@@ -121,7 +139,7 @@ fn no_loss(outcomes: &Outcomes<'_>, run: &mut Assessment) -> Option<String> {
     find(outcomes, Outcome::LostInOutput..=Outcome::LostInInput)
 }
 
-fn no_duplicates(outcomes: &Outcomes<'_>, run: &mut Assessment) -> Option<String> {
+fn no_duplicates(outcomes: &Outcomes<'_>, run: &mut Assessment) -> Option<Problem> {
     if !outcomes.ledger.setup.no_duplicates {
         run.unchecked(&["no_duplicates"], "it requires a transactional job and `read_committed`");
         return None;
@@ -148,7 +166,7 @@ fn deficit(count: &Count) -> u64 {
     count.delivered.saturating_sub(count.reported)
 }
 
-fn exact_counts(outcomes: &Outcomes<'_>, run: &mut Assessment) -> Option<String> {
+fn exact_counts(outcomes: &Outcomes<'_>, run: &mut Assessment) -> Option<Problem> {
     let Ledger { setup, counts, .. } = outcomes.ledger;
     if setup.has_counts {
         run.set_metric("overcounted", counts.values().map(excess).sum());
@@ -166,8 +184,9 @@ fn exact_counts(outcomes: &Outcomes<'_>, run: &mut Assessment) -> Option<String>
         run.unchecked(&["exact_counts"], "counts are too low, because records were lost");
     }
     let ((key, _), count) = wrong?;
-    let Count { reported, delivered, read } = count;
-    Some(format!(
+    let Count { reported, delivered, read, event } = count;
+    let message = format!(
         "key {key} has the count {reported}, but the job read {read} of its records and delivered {delivered}"
-    ))
+    );
+    Some((message, vec![*event]))
 }

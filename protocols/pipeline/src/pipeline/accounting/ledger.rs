@@ -2,7 +2,7 @@
 
 use rehearsal_protocols_messaging::kafka::checks::shared::Logs;
 use rehearsal_protocols_messaging::kafka::{self, TopicPartition};
-use rehearsal_sim::invariant::{Ghost, Note};
+use rehearsal_sim::invariant::{EventRef, Ghost, Note};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::SimTime;
@@ -28,6 +28,8 @@ pub(super) struct RecordEntry {
     pub(super) acked: Option<(u16, Option<u64>)>,
     pub(super) read: Option<Position>,
     is_stored_twice: bool,
+    /// The event that last acknowledged or read it.
+    pub(super) event: EventRef,
     pub(super) items: Vec<ItemEntry>,
 }
 
@@ -49,6 +51,8 @@ pub(super) struct ItemEntry {
     pub(super) is_final: bool,
     pub(super) consumed: Option<(Position, SimTime)>,
     pub(super) duplicate: Option<Outcome>,
+    /// The events of its latest write, its first delivery and its latest repeated delivery.
+    pub(super) events: [EventRef; 3],
 }
 
 /// The highest count that consumers saw for a row, and the bounds of the correct count.
@@ -57,6 +61,8 @@ pub(super) struct Count {
     pub(super) reported: u64,
     pub(super) delivered: u64,
     pub(super) read: u64,
+    /// The latest event that delivered the count.
+    pub(super) event: EventRef,
 }
 
 #[derive(Debug, Default)]
@@ -91,9 +97,10 @@ impl Ledger {
         &mut self.record(id / MAX_SPLIT).items[(id % MAX_SPLIT) as usize]
     }
 
-    fn on_read(&mut self, id: u64, position: Position, now: SimTime) {
+    fn on_read(&mut self, id: u64, position: Position, note: &Note<'_, Event>) {
         let record = self.records.get_mut(&id).expect("every record was sent");
-        (record.settled, record.partition) = (now, Some(position.0));
+        (record.settled, record.partition) = (note.at, Some(position.0));
+        record.event = note.reference();
         if record.read.is_none() {
             record.items.iter().for_each(|item| self.counts.entry(item.row).or_default().read += 1);
         }
@@ -102,17 +109,24 @@ impl Ledger {
         raise(&mut self.read_ids, (position.0, record.producer), id);
     }
 
-    fn on_consumed(&mut self, id: u64, position: Position, is_reread: bool, now: SimTime) {
+    fn on_consumed(
+        &mut self,
+        id: u64,
+        position: Position,
+        is_reread: bool,
+        note: &Note<'_, Event>,
+    ) {
         let RecordEntry { read, is_stored_twice, .. } = *self.record(id / MAX_SPLIT);
         let item = self.item(id);
         if item.consumed.is_some() {
+            item.events[2] = note.reference();
             item.duplicate = item.duplicate.max(Some(match (is_reread, is_stored_twice) {
                 (true, _) => Outcome::DuplicatedByConsumer,
                 (false, true) => Outcome::DuplicatedByProducer,
                 (false, false) => Outcome::DuplicatedByJob,
             }));
         } else if let Some((partition, offset)) = read {
-            item.consumed = Some((position, now));
+            (item.consumed, item.events[1]) = (Some((position, note.at)), note.reference());
             let row = item.row;
             self.counts.entry(row).or_default().delivered += 1;
             raise(&mut self.delivered_offsets, (partition, row), offset);
@@ -123,17 +137,18 @@ impl Ledger {
         &mut self,
         (partition, first): Position,
         results: &[kafka::Record],
-        now: SimTime,
+        note: &Note<'_, Event>,
     ) {
         let log = self.logs.partition(TopicPartition::new(OUTPUT, partition));
-        log.process(first..first + results.len() as u64, now);
+        log.process(first..first + results.len() as u64, note.at);
         for (offset, result) in (first..).zip(results) {
             let (record, position) = (Item::decode(result).record, (partition, offset));
             let count = self.counts.entry((record.key, record.time)).or_default();
             count.reported = count.reported.max(record.value.unsigned_abs());
+            count.event = note.reference();
             let is_reread = lineage(result)
                 .any(|(id, _)| self.item(id).consumed.is_some_and(|(first, _)| first == position));
-            lineage(result).for_each(|(id, _)| self.on_consumed(id, position, is_reread, now));
+            lineage(result).for_each(|(id, _)| self.on_consumed(id, position, is_reread, note));
         }
     }
 
@@ -169,6 +184,7 @@ impl Ghost<Event> for Ledger {
                     acked: None,
                     read: None,
                     is_stored_twice: false,
+                    event: EventRef::default(),
                     items,
                 };
                 self.records.insert(*id, record);
@@ -178,6 +194,7 @@ impl Ghost<Event> for Ledger {
                     let record = self.record(*id);
                     record.acked = Some((*partition, offset.map(|first| first + index)));
                     (record.settled, record.partition) = (note.at, Some(*partition));
+                    record.event = note.reference();
                 }
             }
             Event::InputFailed(records) => {
@@ -185,12 +202,15 @@ impl Ghost<Event> for Ledger {
             }
             Event::InputRead { partition, offset, records } => {
                 for (offset, id) in (*offset..).zip(records.iter()) {
-                    self.on_read(*id, (*partition, offset), note.at);
+                    self.on_read(*id, (*partition, offset), note);
                 }
             }
             Event::DroppedLate { item } => self.item(*item).is_late = true,
             Event::ResultsWritten(items) => {
-                items.iter().for_each(|id| self.item(*id).written = Some((note.node, note.at)));
+                for id in items.iter() {
+                    let item = self.item(*id);
+                    (item.written, item.events[0]) = (Some((note.node, note.at)), note.reference());
+                }
                 self.uncommitted.extend(items.iter());
             }
             Event::JobCommitted { offsets, written } => {
@@ -201,7 +221,7 @@ impl Ghost<Event> for Ledger {
                 covered.iter().for_each(|id| self.item(*id).is_final = true);
             }
             Event::ResultsConsumed { partition, offset, results } => {
-                self.on_results((*partition, *offset), &results.0, note.at);
+                self.on_results((*partition, *offset), &results.0, note);
             }
             _ => {}
         }

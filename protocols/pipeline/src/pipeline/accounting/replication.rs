@@ -1,7 +1,7 @@
 //! Applies the `kafka` protocol's replication invariants to the pipeline's brokers.
 
 use rehearsal_protocols_messaging::kafka::{self, checks};
-use rehearsal_sim::invariant::{Breach, Evidence, Invariant, Monitor, Note};
+use rehearsal_sim::invariant::{Breach, EventRef, Evidence, Invariant, Monitor, Note};
 
 use super::Event;
 
@@ -33,5 +33,9 @@ impl Monitor<Event> for Nested {
 
     fn examined(&self) -> Option<Evidence> {
         self.0.examined()
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        self.0.cited_events()
     }
 }

@@ -1,13 +1,16 @@
 //! Checks that the proposals chosen for a key form one chain in ballot order.
 
 use rehearsal_protocols_common::ballot::Ballot;
-use rehearsal_sim::invariant::{Breach, Monitor, Note};
+use rehearsal_sim::invariant::{Breach, EventRef, Monitor, Note};
 
 use super::{Cell, Event, KeyMap, violation};
 
 /// For each key, the ballot, base and proposal of every decision, sorted by ballot.
 #[derive(Default)]
-pub(super) struct Agreement(KeyMap<Vec<(Ballot, Cell, Cell)>>);
+pub(super) struct Agreement {
+    chains: KeyMap<Vec<(Ballot, Cell, Cell, EventRef)>>,
+    cited: Vec<EventRef>,
+}
 
 impl Monitor<Event> for Agreement {
     fn kinds(&self) -> &'static [&'static str] {
@@ -16,12 +19,13 @@ impl Monitor<Event> for Agreement {
 
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
         let Event::Chosen { key, ballot, base, proposal } = *note.event else { return Ok(()) };
-        let chain = self.0.entry(key);
+        let chain = self.chains.entry(key);
         let index = chain.partition_point(|(other, ..)| *other <= ballot);
-        chain.insert(index, (ballot, base, proposal));
+        chain.insert(index, (ballot, base, proposal, note.reference()));
         for pair in chain[index.saturating_sub(1)..].windows(2).take(2) {
-            let ((_, _, chosen), (_, base, _)) = (pair[0], pair[1]);
+            let ((_, _, chosen, lower), (_, base, _, higher)) = (pair[0], pair[1]);
             if chosen.supersedes(&base) {
+                self.cited = vec![lower, higher];
                 let message = format!(
                     "{chosen:?} was chosen for {key:?}, but a higher ballot built on the older {base:?}"
                 );
@@ -29,5 +33,9 @@ impl Monitor<Event> for Agreement {
             }
         }
         Ok(())
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        self.cited.clone()
     }
 }

@@ -1,7 +1,7 @@
 //! Tracks every replica's rows, to check repairs and to count the rows that differ at the end.
 
 use rehearsal_sim::assessment::Assessment;
-use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Monitor, Note};
+use rehearsal_sim::invariant::{Breach, Cluster, EventRef, Evidence, Monitor, Note};
 
 use super::{Event, Key, KeyMap, NodeId, Row, Rows, violation};
 
@@ -11,12 +11,13 @@ struct Session {
     positions: [NodeId; 2],
     /// The merge of both replicas' rows when the repair began.
     expected: Rows,
+    started: EventRef,
 }
 
 pub(super) struct Convergence {
     cluster: Cluster,
-    /// For each key, the ring position and row of each replica.
-    keys: KeyMap<Vec<(NodeId, Row)>>,
+    /// For each key, the ring position, row and latest write of each replica.
+    keys: KeyMap<Vec<(NodeId, Row, EventRef)>>,
     /// The ring position of each server.
     positions: Vec<NodeId>,
     /// Whether the data at each ring position is unreadable.
@@ -24,6 +25,7 @@ pub(super) struct Convergence {
     /// The latest repair of each initiator.
     sessions: Vec<Session>,
     examined: u64,
+    cited: Vec<EventRef>,
 }
 
 impl Convergence {
@@ -35,47 +37,51 @@ impl Convergence {
             is_damaged: vec![false; cluster.voters],
             sessions: Vec::new(),
             examined: 0,
+            cited: Vec::new(),
         }
     }
 
-    fn store(&mut self, position: NodeId, key: Key, row: &Row) {
-        if let Some(replica) = self.keys.entry(key).iter_mut().find(|(at, _)| *at == position) {
-            replica.1 = row.clone();
+    fn store(&mut self, position: NodeId, key: Key, row: &Row, event: EventRef) {
+        if let Some(replica) = self.keys.entry(key).iter_mut().find(|(at, ..)| *at == position) {
+            (replica.1, replica.2) = (row.clone(), event);
         }
     }
 
-    fn recover(&mut self, position: NodeId, rows: &Rows) {
+    fn recover(&mut self, position: NodeId, rows: &Rows, event: EventRef) {
         self.is_damaged[position.index()] = false;
         self.sessions.retain(|session| !session.positions.contains(&position));
         for (_, replicas) in self.keys.iter_mut() {
             replicas
                 .iter_mut()
-                .filter(|(at, _)| *at == position)
-                .for_each(|(_, row)| *row = Row::Empty);
+                .filter(|(at, ..)| *at == position)
+                .for_each(|(_, row, _)| *row = Row::Empty);
         }
-        rows.iter().for_each(|(key, row)| self.store(position, *key, row));
+        rows.iter().for_each(|(key, row)| self.store(position, *key, row, event));
     }
 
-    fn start_repair(&mut self, id: u64, initiator: NodeId, positions: [NodeId; 2]) {
+    fn start_repair(&mut self, id: u64, note: &Note<'_, Event>, positions: [NodeId; 2]) {
+        let (initiator, started) = (note.node, note.reference());
         let mut expected = Vec::new();
         for (key, replicas) in self.keys.iter() {
-            let mut pair = replicas.iter().filter(|(at, _)| positions.contains(at));
-            if let (Some((_, first)), Some((_, second))) = (pair.next(), pair.next()) {
+            let mut pair = replicas.iter().filter(|(at, ..)| positions.contains(at));
+            if let (Some((_, first, _)), Some((_, second, _))) = (pair.next(), pair.next()) {
                 let mut row = first.clone();
                 row.merge(second);
                 expected.push((*key, row));
             }
         }
         self.sessions.retain(|session| session.initiator != initiator);
-        self.sessions.push(Session { id, initiator, positions, expected });
+        self.sessions.push(Session { id, initiator, positions, expected, started });
     }
 
     fn finish_repair(&mut self, session: &Session) -> Result<(), Breach> {
         for (key, expected) in &session.expected {
             self.examined += 1;
             let replicas = self.keys.entry(*key).iter();
-            for (position, row) in replicas.filter(|(at, _)| session.positions.contains(at)) {
+            let pair = replicas.filter(|(at, ..)| session.positions.contains(at));
+            for (position, row, _) in pair.clone() {
                 if let Some(cell) = expected.cells().iter().find(|cell| row.lacks(cell)) {
+                    self.cited = pair.map(|(.., write)| *write).chain([session.started]).collect();
                     let name = self.cluster.name(*position);
                     return violation(
                         *position,
@@ -96,19 +102,20 @@ impl Monitor<Event> for Convergence {
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
         let position = self.positions[note.node.index()];
         match *note.event {
-            Event::Stored { key, ref row } => self.store(position, key, row),
+            Event::Stored { key, ref row } => self.store(position, key, row, note.reference()),
             Event::Placed { key, ref replicas } if self.keys.entry(key).is_empty() => {
-                *self.keys.entry(key) = replicas.iter().map(|at| (*at, Row::Empty)).collect();
+                *self.keys.entry(key) =
+                    replicas.iter().map(|at| (*at, Row::Empty, EventRef::default())).collect();
             }
             Event::Purged { .. } => {
                 self.sessions.retain(|session| !session.positions.contains(&position));
             }
             Event::Recovered { position, ref rows } => {
                 self.positions[note.node.index()] = position;
-                self.recover(position, rows);
+                self.recover(position, rows, note.reference());
             }
             Event::Damaged => self.is_damaged[position.index()] = true,
-            Event::RepairStarted { id, peer } => self.start_repair(id, note.node, [position, peer]),
+            Event::RepairStarted { id, peer } => self.start_repair(id, note, [position, peer]),
             Event::RepairFinished { id, initiator } => {
                 let is_it = |session: &Session| (session.id, session.initiator) == (id, initiator);
                 if let Some(index) = self.sessions.iter().position(is_it) {
@@ -127,15 +134,19 @@ impl Monitor<Event> for Convergence {
 
     fn finish(&mut self, run: &mut Assessment) -> Result<(), Breach> {
         let divergent = self.keys.iter().filter(|(_, replicas)| {
-            let readable = replicas.iter().filter(|(at, _)| !self.is_damaged[at.index()]);
-            let mut rows = readable.map(|(_, row)| row.without_tombstones());
+            let readable = replicas.iter().filter(|(at, ..)| !self.is_damaged[at.index()]);
+            let mut rows = readable.map(|(_, row, _)| row.without_tombstones());
             rows.next().is_some_and(|first| rows.any(|row| row != first))
         });
         run.set_metric("divergent_rows", divergent.count() as u64);
         let mut replicas = self.keys.iter().flat_map(|(_, replicas)| replicas);
-        if replicas.all(|(_, row)| row.cells().is_empty()) {
+        if replicas.all(|(_, row, _)| row.cells().is_empty()) {
             run.unchecked(&["divergent_rows"], "no replica has a row");
         }
         Ok(())
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        self.cited.clone()
     }
 }

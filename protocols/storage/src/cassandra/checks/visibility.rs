@@ -2,7 +2,7 @@
 //! versions and in time (Bailis et al., *Probabilistically Bounded Staleness*, VLDB 2012).
 
 use rehearsal_sim::assessment::Assessment;
-use rehearsal_sim::invariant::{Breach, Evidence, Monitor, Note};
+use rehearsal_sim::invariant::{Breach, EventRef, Evidence, Monitor, Note};
 use rehearsal_sim::time::{SimTime, Span};
 
 use super::{CallId, Cell, Event, Key, KeyMap, Row, violation};
@@ -30,14 +30,17 @@ struct History {
 
 struct Version {
     /// The event number and time of the acknowledgement.
-    nth: u64,
+    event: EventRef,
     at: SimTime,
     cell: Cell,
 }
 
 /// The versions acknowledged before an event.
 fn before(versions: &[Version], nth: u64) -> &[Version] {
-    &versions[..versions.iter().rposition(|version| version.nth < nth).map_or(0, |last| last + 1)]
+    &versions[..versions
+        .iter()
+        .rposition(|version| version.event.nth() < nth)
+        .map_or(0, |last| last + 1)]
 }
 
 #[derive(Default)]
@@ -55,6 +58,7 @@ pub(super) struct Visibility {
     longest_staleness: Span,
     resurrected_reads: u64,
     shadowed_writes: u64,
+    cited: EventRef,
 }
 
 impl Visibility {
@@ -77,7 +81,7 @@ impl Visibility {
         }
         let versions = &mut columns[index].1;
         if versions.last().is_none_or(|last| cell.supersedes(&last.cell)) {
-            versions.push(Version { nth: note.nth, at: note.at, cell });
+            versions.push(Version { event: note.reference(), at: note.at, cell });
         } else if let Some(earlier) = before(versions, started).last() {
             let is_shadowed = key.table() == Table::Registers && earlier.cell.supersedes(&cell);
             self.shadowed_writes += u64::from(is_shadowed);
@@ -94,7 +98,7 @@ impl Visibility {
             let Some(last) = versions.last().filter(|last| row.lacks(&last.cell)) else { continue };
             let seen = versions.partition_point(|version| row.covers(&version.cell));
             behind += versions.len() - seen;
-            missed = Some(last.cell);
+            (missed, self.cited) = (Some(last.cell), last.event);
             is_resurrected |= last.cell.is_tombstone()
                 && last.cell.timestamp < history.purged_before
                 && row.get(last.cell.column).is_some_and(|cell| !cell.is_tombstone());
@@ -173,5 +177,9 @@ impl Monitor<Event> for Visibility {
             );
         }
         Ok(())
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        vec![self.cited]
     }
 }

@@ -8,7 +8,7 @@
 
 use std::collections::VecDeque;
 
-use rehearsal_sim::invariant::{Ghost, Note};
+use rehearsal_sim::invariant::{EventRef, Ghost, Note};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::{SortedMap, SortedSet};
 
@@ -18,9 +18,11 @@ use crate::chandy_lamport::{Cut, Event};
 #[derive(Debug, Default)]
 pub(super) struct Books {
     /// By process: how many of its events are safe, and those that are not.
-    open: SortedMap<NodeId, (u64, VecDeque<Event>)>,
+    open: SortedMap<NodeId, (u64, VecDeque<(Event, EventRef)>)>,
     /// What has become safe just now, of one process.
-    told: Vec<Event>,
+    told: Vec<(Event, EventRef)>,
+    /// The `StateRecorded` event of each node in each incomplete snapshot.
+    recordings: SortedMap<(Cut, NodeId), EventRef>,
     channels: Channels,
     /// By snapshot and process: its channels when it recorded its state.
     cuts: SortedMap<Cut, SortedMap<NodeId, Channels>>,
@@ -62,8 +64,13 @@ impl Books {
     }
 
     /// The events of a process that have become safe with the note that was read last.
-    pub(super) fn told(&self) -> &[Event] {
+    pub(super) fn told(&self) -> &[(Event, EventRef)] {
         &self.told
+    }
+
+    /// The events with which two nodes recorded their states.
+    pub(super) fn recordings(&self, cut: Cut, nodes: [NodeId; 2]) -> Vec<EventRef> {
+        nodes.iter().filter_map(|node| self.recordings.get(&(cut, *node)).copied()).collect()
     }
 
     /// The processes that have recorded their state.
@@ -71,7 +78,7 @@ impl Books {
         self.cuts.get(&cut).into_iter().flat_map(|moments| moments.keys().copied())
     }
 
-    fn enter(&mut self, me: NodeId, event: &Event) {
+    fn enter(&mut self, me: NodeId, (event, reference): &(Event, EventRef)) {
         match *event {
             Event::Paid { to, money } => {
                 let channel = self.channels.entry((me, to)).or_default();
@@ -92,6 +99,7 @@ impl Books {
                 let own = self.channels.iter().filter(|((from, to), _)| *from == me || *to == me);
                 let moment = own.map(|(ends, channel)| (*ends, channel.clone())).collect();
                 self.cuts.entry(cut).or_default().insert(me, moment);
+                self.recordings.insert((cut, me), *reference);
             }
             _ => {}
         }
@@ -100,18 +108,19 @@ impl Books {
 
 impl Ghost<Event> for Books {
     fn read(&mut self, note: &Note<'_, Event>) {
-        for event in std::mem::take(&mut self.told) {
+        for (event, _) in std::mem::take(&mut self.told) {
             if let Event::Complete { cut, .. } = event {
                 self.cuts.remove(&cut);
+                self.recordings.retain(|(of, _), _| *of != cut);
             }
         }
         let (safe, open) = self.open.entry(note.node).or_default();
         let (Event::Safe { events } | Event::Began { events }) = *note.event else {
-            open.push_back(note.event.clone());
+            open.push_back((note.event.clone(), note.reference()));
             return;
         };
         let count = usize::try_from(events.saturating_sub(*safe)).unwrap_or(usize::MAX);
-        let told: Vec<Event> = open.drain(..count.min(open.len())).collect();
+        let told: Vec<_> = open.drain(..count.min(open.len())).collect();
         *safe = events;
         if matches!(note.event, Event::Began { .. }) {
             open.clear(); // it never happened

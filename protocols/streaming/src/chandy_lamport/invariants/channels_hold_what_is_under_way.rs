@@ -3,7 +3,9 @@
 //!
 //! Cost: a comparison for each channel that is recorded.
 
-use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Invariant, Monitor, Note, Shared};
+use rehearsal_sim::invariant::{
+    Breach, Cluster, EventRef, Evidence, Invariant, Monitor, Note, Shared,
+};
 use rehearsal_sim::sorted::SortedSet;
 
 use super::books::Books;
@@ -15,7 +17,12 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
     citation: "Chandy & Lamport 1985, Distributed Snapshots, section 3.1",
     new: |cluster| {
         let books = cluster.ghost(|_| Books::default());
-        Box::new(ChannelsHoldWhatIsUnderWay { cluster: cluster.clone(), books, checked: 0 })
+        Box::new(ChannelsHoldWhatIsUnderWay {
+            cluster: cluster.clone(),
+            books,
+            checked: 0,
+            cited: Vec::new(),
+        })
     },
 };
 
@@ -23,6 +30,7 @@ struct ChannelsHoldWhatIsUnderWay {
     cluster: Cluster,
     books: Shared<Books>,
     checked: u64,
+    cited: Vec<EventRef>,
 }
 
 impl Monitor<Event> for ChannelsHoldWhatIsUnderWay {
@@ -32,13 +40,15 @@ impl Monitor<Event> for ChannelsHoldWhatIsUnderWay {
 
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
         let books = self.books.read(note);
-        for event in books.told() {
+        for (event, reference) in books.told() {
             let Event::ChannelRecorded { cut, from, payments } = event else { continue };
             self.checked += 1;
             let recorded: SortedSet<u64> = payments.iter().map(|money| money.number).collect();
             // The marker comes from a process that has recorded its state, or something is very wrong.
             let under_way = books.under_way(*cut, (*from, note.node)).unwrap_or_default();
             if recorded != under_way {
+                self.cited = books.recordings(*cut, [note.node, *from]);
+                self.cited.push(*reference);
                 let [name, from_name] = [note.node, *from].map(|node| self.cluster.name(node));
                 let message = format!(
                     "in snapshot {} of {}, {name} recorded payments {recorded:?} from \
@@ -50,5 +60,9 @@ impl Monitor<Event> for ChannelsHoldWhatIsUnderWay {
             }
         }
         Ok(())
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        self.cited.clone()
     }
 }

@@ -3,7 +3,9 @@
 //!
 //! Cost: a comparison for each channel of a process that records its state.
 
-use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Invariant, Monitor, Note, Shared};
+use rehearsal_sim::invariant::{
+    Breach, Cluster, EventRef, Evidence, Invariant, Monitor, Note, Shared,
+};
 
 use super::books::Books;
 use crate::chandy_lamport::Event;
@@ -14,7 +16,7 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
     citation: "Chandy & Lamport 1985, Distributed Snapshots, section 4 (theorem 1)",
     new: |cluster| {
         let books = cluster.ghost(|_| Books::default());
-        Box::new(CutIsConsistent { cluster: cluster.clone(), books, checked: 0 })
+        Box::new(CutIsConsistent { cluster: cluster.clone(), books, checked: 0, cited: Vec::new() })
     },
 };
 
@@ -22,6 +24,7 @@ struct CutIsConsistent {
     cluster: Cluster,
     books: Shared<Books>,
     checked: u64,
+    cited: Vec<EventRef>,
 }
 
 impl Monitor<Event> for CutIsConsistent {
@@ -31,12 +34,13 @@ impl Monitor<Event> for CutIsConsistent {
 
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
         let books = self.books.read(note);
-        for event in books.told() {
+        for (event, _) in books.told() {
             let Event::StateRecorded { cut, .. } = *event else { continue };
             self.checked += 1;
             let ends = |sender| Some((sender, books.ends(cut, (sender, note.node))?));
             let mut all = books.recorded(cut).filter_map(ends);
             if let Some((sender, (sent, heard))) = all.find(|(_, ends)| ends.1 > ends.0) {
+                self.cited = books.recordings(cut, [note.node, sender]);
                 let [to, from] = [note.node, sender].map(|node| self.cluster.name(node));
                 let message = format!(
                     "in snapshot {} of {}, {to} has received payment {heard} from {from}, \
@@ -48,5 +52,9 @@ impl Monitor<Event> for CutIsConsistent {
             }
         }
         Ok(())
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        self.cited.clone()
     }
 }

@@ -2,7 +2,9 @@
 //!
 //! Cost: one sum for each snapshot under way.
 
-use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Invariant, Monitor, Note, Shared};
+use rehearsal_sim::invariant::{
+    Breach, Cluster, EventRef, Evidence, Invariant, Monitor, Note, Shared,
+};
 use rehearsal_sim::sorted::SortedMap;
 
 use super::books::Books;
@@ -21,6 +23,7 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
             checked: 0,
             there_is: 0,
             recorded: SortedMap::new(),
+            cited: EventRef::default(),
         })
     },
 };
@@ -31,6 +34,7 @@ struct SnapshotHasAllMoney {
     checked: u64,
     there_is: u64,
     recorded: SortedMap<Cut, u64>,
+    cited: EventRef,
 }
 
 impl Monitor<Event> for SnapshotHasAllMoney {
@@ -39,7 +43,7 @@ impl Monitor<Event> for SnapshotHasAllMoney {
     }
 
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
-        for event in self.books.read(note).told() {
+        for (event, reference) in self.books.read(note).told() {
             match event {
                 Event::Opened { balance } => self.there_is += balance,
                 Event::StateRecorded { cut, balance } => {
@@ -54,6 +58,7 @@ impl Monitor<Event> for SnapshotHasAllMoney {
                     let recorded = self.recorded.remove(cut).unwrap_or(0);
                     let there_is = self.there_is;
                     if recorded != there_is || *total != there_is {
+                        self.cited = *reference;
                         let name = self.cluster.name(note.node);
                         let message = format!(
                             "{name} reported {total} for snapshot {}; its parts sum to \
@@ -67,5 +72,9 @@ impl Monitor<Event> for SnapshotHasAllMoney {
             }
         }
         Ok(())
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        vec![self.cited]
     }
 }

@@ -5,7 +5,7 @@
 //! Jobs that ask for at-least-once only promise that nothing is missing: there the receiver may have heard
 //! more. Cost: two numbers for each end of a channel and checkpoint under way.
 
-use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
+use rehearsal_sim::invariant::{Breach, Cluster, EventRef, Invariant, Monitor, Note, counted};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::SortedMap;
 
@@ -22,7 +22,7 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
         counted(
             "checkpoints",
             |event| matches!(event, Event::Complete { .. }),
-            ConsistentCut { cluster, cuts, newest: None },
+            ConsistentCut { cluster, cuts, newest: None, cited: Vec::new() },
         )
     },
 };
@@ -31,8 +31,9 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
 #[derive(Default)]
 struct Cut {
     tasks: usize,
-    /// By channel: what was fed, and what was heard. The world outside says nothing.
-    channels: SortedMap<usize, (Books, Option<Books>)>,
+    /// By channel: what was sent, what was received, and the snapshots that reported each. External
+    /// sinks report nothing.
+    channels: SortedMap<usize, (Books, Option<Books>, [EventRef; 2])>,
 }
 
 struct ConsistentCut {
@@ -40,26 +41,34 @@ struct ConsistentCut {
     cuts: SortedMap<u64, Cut>,
     /// The newest that is complete, and the coordinator that told of it.
     newest: Option<(NodeId, u64)>,
+    cited: Vec<EventRef>,
 }
 
 impl Cut {
     /// What keeps it from being a state that the job was in.
-    fn flaw(&self, tasks: usize, exactly: bool) -> Option<String> {
+    fn flaw(&self, tasks: usize, exactly: bool) -> Option<(String, [EventRef; 2])> {
         if self.tasks < tasks {
-            return Some(format!("with the state of {} of {tasks} tasks", self.tasks));
+            return Some((
+                format!("with the state of {} of {tasks} tasks", self.tasks),
+                Default::default(),
+            ));
         }
-        let heard =
-            self.channels.iter().filter_map(|(on, (fed, heard))| Some((on, fed, (*heard)?)));
-        for (channel, fed, heard) in heard {
+        let heard = self
+            .channels
+            .iter()
+            .filter_map(|(on, (fed, heard, events))| Some((on, fed, (*heard)?, *events)));
+        for (channel, fed, heard, events) in heard {
             if heard.records < fed.records || exactly && heard.records > fed.records {
                 let (fed, heard) = (fed.records, heard.records);
-                return Some(format!(
-                    "with {fed} records sent on channel {channel} but {heard} received"
+                return Some((
+                    format!("with {fed} records sent on channel {channel} but {heard} received"),
+                    events,
                 ));
             }
             if heard.records == fed.records && heard.print != fed.print {
-                return Some(format!(
-                    "with different records sent and received on channel {channel}"
+                return Some((
+                    format!("with different records sent and received on channel {channel}"),
+                    events,
                 ));
             }
         }
@@ -78,10 +87,12 @@ impl Monitor<Event> for ConsistentCut {
                 let cut = self.cuts.entry(*checkpoint).or_default();
                 cut.tasks += 1;
                 for (channel, books) in heard {
-                    cut.channels.entry(*channel).or_default().1 = Some(*books);
+                    let (_, heard, [_, event]) = cut.channels.entry(*channel).or_default();
+                    (*heard, *event) = (Some(*books), note.reference());
                 }
                 for (channel, books) in fed {
-                    cut.channels.entry(*channel).or_default().0 = *books;
+                    let (fed, _, [event, _]) = cut.channels.entry(*channel).or_default();
+                    (*fed, *event) = (*books, note.reference());
                 }
                 Ok(())
             }
@@ -97,12 +108,17 @@ impl Monitor<Event> for ConsistentCut {
                 self.newest = Some((note.node, *checkpoint));
                 let cut = self.cuts.remove(checkpoint).unwrap_or_default();
                 self.cuts = self.cuts.split_off(checkpoint);
-                let Some(flaw) = cut.flaw(*tasks, *exactly) else { return Ok(()) };
+                let Some((flaw, events)) = cut.flaw(*tasks, *exactly) else { return Ok(()) };
+                self.cited = events.to_vec();
                 let name = self.cluster.name(note.node);
                 let message = format!("{name} completed checkpoint {checkpoint} {flaw}");
                 Err(Breach { message, nodes: vec![note.node] })
             }
             _ => Ok(()),
         }
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        self.cited.clone()
     }
 }

@@ -4,7 +4,7 @@
 //!
 //! Cost: a few numbers for each operator and checkpoint under way.
 
-use rehearsal_sim::invariant::{Breach, Invariant, Monitor, Note, counted};
+use rehearsal_sim::invariant::{Breach, EventRef, Invariant, Monitor, Note, counted};
 use rehearsal_sim::sorted::SortedMap;
 
 use crate::dataflow::Event;
@@ -18,7 +18,11 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
         counted(
             "restored tasks",
             |event| matches!(event, Event::Restored { .. }),
-            RestoredAsSaved { saved: SortedMap::new(), restored: SortedMap::new() },
+            RestoredAsSaved {
+                saved: SortedMap::new(),
+                restored: SortedMap::new(),
+                cited: EventRef::default(),
+            },
         )
     },
 };
@@ -30,18 +34,21 @@ struct Whole {
     pieces: u64,
     first: EventTime,
     last: EventTime,
+    /// The latest task's event.
+    event: EventRef,
 }
 
 impl Whole {
-    fn and(known: Option<&Whole>, pieces: u64, watermark: EventTime) -> Whole {
+    fn and(known: Option<&Whole>, pieces: u64, watermark: EventTime, event: EventRef) -> Whole {
         let (first, last) = (watermark, watermark);
-        let none = Whole { tasks: 0, pieces: 0, first, last };
+        let none = Whole { tasks: 0, pieces: 0, first, last, event };
         let known = known.copied().unwrap_or(none);
         Whole {
             tasks: known.tasks + 1,
             pieces: known.pieces.wrapping_add(pieces),
             first: known.first.min(watermark),
             last: known.last.max(watermark),
+            event,
         }
     }
 }
@@ -51,6 +58,7 @@ struct RestoredAsSaved {
     saved: SortedMap<(u64, usize), Whole>,
     /// By attempt and operator.
     restored: SortedMap<(u64, usize), Whole>,
+    cited: EventRef,
 }
 
 impl Monitor<Event> for RestoredAsSaved {
@@ -62,7 +70,7 @@ impl Monitor<Event> for RestoredAsSaved {
         match note.event {
             Event::Snapshot { checkpoint, operator, pieces, watermark, .. } => {
                 let of = (*checkpoint, *operator);
-                let whole = Whole::and(self.saved.get(&of), *pieces, *watermark);
+                let whole = Whole::and(self.saved.get(&of), *pieces, *watermark, note.reference());
                 self.saved.insert(of, whole);
             }
             Event::Complete { checkpoint, .. } => {
@@ -70,7 +78,8 @@ impl Monitor<Event> for RestoredAsSaved {
             }
             Event::Restored { attempt, checkpoint, operator, tasks, pieces, watermark } => {
                 let of = (*attempt, *operator);
-                let whole = Whole::and(self.restored.get(&of), *pieces, *watermark);
+                let whole =
+                    Whole::and(self.restored.get(&of), *pieces, *watermark, note.reference());
                 self.restored.insert(of, whole);
                 let saved = self.saved.get(&(*checkpoint, *operator));
                 let Some(saved) = saved.filter(|_| whole.tasks == *tasks) else { return Ok(()) };
@@ -81,6 +90,7 @@ impl Monitor<Event> for RestoredAsSaved {
                     }
                     () => return Ok(()),
                 };
+                self.cited = saved.event;
                 let message =
                     format!("operator {operator} was restored from checkpoint {checkpoint} {what}");
                 return Err(Breach { message, nodes: vec![note.node] });
@@ -88,5 +98,9 @@ impl Monitor<Event> for RestoredAsSaved {
             _ => {}
         }
         Ok(())
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        vec![self.cited]
     }
 }

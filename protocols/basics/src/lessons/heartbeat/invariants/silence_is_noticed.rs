@@ -3,7 +3,7 @@
 //!
 //! Cost: a look at all servers of a watcher for each of its events.
 
-use rehearsal_sim::invariant::{Breach, Cluster, Invariant, Monitor, Note, counted};
+use rehearsal_sim::invariant::{Breach, Cluster, EventRef, Invariant, Monitor, Note, counted};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{LocalTime, Span};
@@ -18,7 +18,11 @@ pub(crate) const INVARIANT: Invariant<Event> = Invariant {
         counted(
             "heartbeats",
             |event| matches!(event, Event::Heard { .. }),
-            SilenceIsNoticed { cluster: cluster.clone(), trusted: SortedMap::new() },
+            SilenceIsNoticed {
+                cluster: cluster.clone(),
+                trusted: SortedMap::new(),
+                cited: EventRef::default(),
+            },
         )
     },
 };
@@ -27,6 +31,7 @@ struct SilenceIsNoticed {
     cluster: Cluster,
     /// Whom each watcher trusts.
     trusted: SortedMap<NodeId, SortedMap<NodeId, Trust>>,
+    cited: EventRef,
 }
 
 /// For how long a watcher trusts a server.
@@ -36,6 +41,7 @@ struct Trust {
     /// When the watcher did something for the first time after that. If it stood still itself, its timers ring
     /// a moment later.
     overdue: Option<LocalTime>,
+    heard: EventRef,
 }
 
 impl Monitor<Event> for SilenceIsNoticed {
@@ -47,7 +53,15 @@ impl Monitor<Event> for SilenceIsNoticed {
                 return Ok(());
             }
             Event::Heard { server, at, patience } => {
-                trusted.insert(server, Trust { until: at + patience, patience, overdue: None });
+                trusted.insert(
+                    server,
+                    Trust {
+                        until: at + patience,
+                        patience,
+                        overdue: None,
+                        heard: note.reference(),
+                    },
+                );
                 at
             }
             Event::Suspects { server, at } => {
@@ -58,6 +72,7 @@ impl Monitor<Event> for SilenceIsNoticed {
         for (server, trust) in trusted.iter_mut().filter(|(_, trust)| trust.until < now) {
             let since = *trust.overdue.get_or_insert(now);
             if since + trust.patience < now {
+                self.cited = trust.heard;
                 let [watcher, name] = [note.node, *server].map(|node| self.cluster.name(node));
                 let message = format!(
                     "{watcher} does not suspect {name}, although its heartbeat timeout expired"
@@ -66,5 +81,9 @@ impl Monitor<Event> for SilenceIsNoticed {
             }
         }
         Ok(())
+    }
+
+    fn cited_events(&self) -> Vec<EventRef> {
+        vec![self.cited]
     }
 }
