@@ -9,7 +9,9 @@ use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::check::Explanation;
 use rehearsal_sim::divergence::{Divergence, Side};
 use rehearsal_sim::plan::{Plan, Watch};
-use rehearsal_sim::record::{Head, Judgement, Record, RowKind, TraceRow, Violation, ViolationKind};
+use rehearsal_sim::record::{
+    Head, Judgement, Record, RowKind, TraceRow, Violation, ViolationKind, readable,
+};
 
 use crate::error::Failure;
 use crate::progress::{Start, Task};
@@ -129,7 +131,8 @@ fn add(record: &mut Record, divergence: &Divergence, and: &str) {
     let row = |row: &TraceRow| {
         let node = row.node.map_or("-", name);
         // Where rows are compared, what arrives is told with its contents.
-        let contents = if row.kind == RowKind::Deliver { clean(&row.text) } else { String::new() };
+        let contents =
+            if row.kind == RowKind::Deliver { clean(&readable(&row.text)) } else { String::new() };
         format!("{}  {node:<3}  {} {contents}", exact(row.at_ns), violations::cell(row))
             .trim_end()
             .to_owned()

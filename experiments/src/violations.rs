@@ -2,7 +2,9 @@
 
 use std::fmt::{self, Write as _};
 
-use rehearsal_sim::record::{Head, Record, Row, RowKind, TraceRow, Violation, ViolationKind};
+use rehearsal_sim::record::{
+    Head, Record, Row, RowKind, TraceRow, Violation, ViolationKind, readable,
+};
 use rehearsal_sim::time::SimTime;
 
 use crate::text::{BOLD, PLAIN, RED, YELLOW, clean, lines};
@@ -55,14 +57,15 @@ fn violation(out: &mut String, violation: &Violation, code: Option<&str>) -> fmt
 
 /// The text of a trace row, without its time and node.
 pub(crate) fn cell(row: &TraceRow) -> String {
+    let text = readable(&row.text);
     clean(&match row.kind {
-        RowKind::Send => format!("-> {} {}", row.address, row.text),
+        RowKind::Send => format!("-> {} {text}", row.address),
         RowKind::Deliver => format!("<- {}", row.address),
         RowKind::Drop | RowKind::Duplicate | RowKind::Refused => {
-            format!("{} {}", row.address, row.text)
+            format!("{} {text}", row.address)
         }
-        RowKind::Note => format!("* {}", row.text),
-        _ => row.text.clone(),
+        RowKind::Note => format!("* {text}"),
+        _ => text.into_owned(),
     })
 }
 

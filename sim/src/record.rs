@@ -5,6 +5,7 @@
 
 mod evidence;
 mod load;
+mod notation;
 mod slice;
 mod trace;
 
@@ -16,8 +17,15 @@ use serde::{Deserialize, Serialize};
 
 pub use evidence::{Check, CheckStatus, KeyFigure, Warning};
 pub(crate) use evidence::{EvidenceWriter, Metrics};
+pub use notation::readable;
+pub(crate) use notation::with_names;
+#[doc(hidden)]
+pub use trace::is_outdated_output;
+pub use trace::{
+    CallOutcome, CloseReason, ConnectionChange, Detail, DropReason, FaultScope, FaultType,
+    FieldChange, NodeFault, Row, RowKind, Trace, TraceRow, UnsyncedWrites, Wait,
+};
 pub(crate) use trace::{Citation, NewRow, Part};
-pub use trace::{FieldChange, Row, RowKind, Trace, TraceRow};
 
 use crate::check::Explanation;
 use crate::history::ToldHistory;

@@ -149,8 +149,14 @@ impl View {
         }
         if let Some(sketch) = &mut self.sketch {
             // Cells are not formatted: logs are long, and change with nearly every step.
-            sketch.field(name, format_args!("{first_index}..{last}, {committed} committed"));
-            return;
+            return sketch.shape(name, |text| {
+                for (number, after) in
+                    [(first_index, ".."), (last, ", "), (committed, " committed")]
+                {
+                    push_number(text, number);
+                    text.push_str(after);
+                }
+            });
         }
         let cells = cells.collect();
         self.logs.push(LogStrip { name, first_index, cells, committed });
@@ -199,7 +205,8 @@ impl View {
         }
         let Some((oldest, newer)) = begins[..count].split_last() else { return };
         sketch.shape(name, |text| {
-            write!(text, "of {word} {}", oldest.0).expect(TAKES_TEXT);
+            text.extend(["of ", word, " "]);
+            push_number(text, oldest.0);
             for (epoch, index) in newer.iter().rev() {
                 write!(text, ", {epoch} from {index}").expect(TAKES_TEXT);
             }
@@ -267,6 +274,14 @@ impl View {
 
 const TAKES_TEXT: &str = "a string takes text";
 
+/// Appends a number several times faster than `write!`. Logs are shown after every step.
+fn push_number(text: &mut String, number: u64) {
+    if number >= 10 {
+        push_number(text, number / 10);
+    }
+    text.push(char::from(b'0' + (number % 10) as u8));
+}
+
 /// Writes things with commas between them.
 fn listed<T>(
     text: &mut String,
@@ -327,26 +342,32 @@ impl Sketch {
         self.fields().find(|(of, _)| *of == name).map(|(_, value)| value)
     }
 
-    /// The fields that are others than before, in the order given, and then those that are gone. Of
-    /// several fields of one name the first counts.
-    pub(crate) fn changes(&self, before: &Sketch) -> Vec<FieldChange> {
-        let mut changes = Vec::new();
-        let mut add = |name: &str, from: Option<&str>, to: Option<&str>| {
-            let [from, to] = [from, to].map(|value| value.map(str::to_owned));
-            changes.push(FieldChange { field: name.to_owned(), from, to });
+    /// Appends the changed fields in order, and then the removed ones, with [`FieldChange::pack`].
+    /// Of several fields with one name, the first counts.
+    pub(crate) fn pack_changes(&self, before: &Sketch, packed: &mut String) {
+        let is_same = |a: &str, b: &str| std::ptr::eq(a, b) || a == b;
+        let is_first = |ends: &[(&str, usize)], index: usize| {
+            ends[..index].iter().all(|(name, _)| *name != ends[index].0)
         };
-        for (name, value) in self.fields().filter(|(name, value)| self.get(name) == Some(value)) {
-            let was = before.get(name);
-            if was != Some(value) {
-                add(name, was, Some(value));
+        // A node usually shows the same fields after each step, so no search is needed.
+        let has_same_fields = self.ends.len() == before.ends.len()
+            && self.ends.iter().zip(&before.ends).all(|(a, b)| is_same(a.0, b.0));
+        let mut old = before.fields();
+        for (index, (name, value)) in self.fields().enumerate() {
+            let was =
+                if has_same_fields { old.next().map(|(_, was)| was) } else { before.get(name) };
+            if was != Some(value) && is_first(&self.ends, index) {
+                FieldChange::pack(packed, name, was, Some(value));
             }
         }
-        for (name, value) in before.fields() {
-            if self.get(name).is_none() && before.get(name) == Some(value) {
-                add(name, Some(value), None);
+        if has_same_fields {
+            return;
+        }
+        for (index, (name, value)) in old.enumerate() {
+            if self.get(name).is_none() && is_first(&before.ends, index) {
+                FieldChange::pack(packed, name, Some(value), None);
             }
         }
-        changes
     }
 }
 
@@ -372,14 +393,22 @@ mod tests {
             view.field("leader", "x".repeat(500));
             view.log("log", 1, (0..9).map(|_| unreachable!("no cell is drawn")), 4);
         });
-        let told = |changes: Vec<FieldChange>| {
-            changes.iter().map(ToString::to_string).collect::<Vec<String>>()
+        let changes = |now: &Sketch, before: &Sketch| {
+            let mut packed = String::new();
+            now.pack_changes(before, &mut packed);
+            packed
         };
-        let long = format!("leader: {}…", "x".repeat(200));
-        assert_eq!(told(after.changes(&before)), ["term: 3 -> 4", &long, "votes: 1 -> -"]);
-        assert_eq!(told(after.changes(&after)), [""; 0]);
-        let all = ["term: 3", "votes: 1", "log: 1..9, 4 committed"];
-        assert_eq!(told(before.changes(&Sketch::default())), all);
+        let long = "x".repeat(200);
+        assert_eq!(
+            changes(&after, &before),
+            format!("term\t=4\t=3\nleader\t={long}…\nvotes\t\t=1")
+        );
+        assert_eq!(changes(&after, &after), "");
+        let all = "term\t=3\nvotes\t=1\nlog\t=1..9, 4 committed";
+        assert_eq!(changes(&before, &Sketch::default()), all);
+        let twice =
+            |first, second| sketch(|view| [first, second].iter().for_each(|n| view.field("n", n)));
+        assert_eq!(changes(&twice(3, 4), &twice(1, 2)), "n\t=3\t=1");
     }
 
     #[test]

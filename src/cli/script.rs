@@ -9,7 +9,7 @@
 //! boot
 //! fire n1 Election
 //! ----
-//! n1 timer Election rings
+//! n1 timer Election fires
 //! n1->n2 RequestVote#1 sent: ...
 //! ```
 //!
@@ -24,7 +24,7 @@ use std::path::{Path, PathBuf};
 use rehearsal_scenarios::text::{MAX_SOURCE_BYTES, read_file};
 use rehearsal_scenarios::{Loaded, Request};
 use rehearsal_sim::catalog::Entry;
-use rehearsal_sim::record::Violation;
+use rehearsal_sim::record::{Violation, is_outdated_output};
 use rehearsal_sim::script::{COMMANDS, Stage};
 
 use super::print::{self, BOLD, DIM, GREEN, PLAIN, RED, YELLOW};
@@ -180,6 +180,7 @@ struct Played {
     /// Per block its reaction; `None` where it has no commands for the stage.
     reactions: Vec<Option<Vec<String>>>,
     violations: Vec<Violation>,
+    node_names: Vec<String>,
 }
 
 impl Script {
@@ -205,7 +206,8 @@ impl Script {
             }
             reactions.push(reaction);
         }
-        Ok(Played { reactions, violations: stage.violations().to_vec() })
+        let node_names = loaded.plan.nodes.iter().map(|node| node.name.clone()).collect();
+        Ok(Played { reactions, violations: stage.violations().to_vec(), node_names })
     }
 
     /// The command that names the cluster, and the lines of further settings right behind it.
@@ -329,7 +331,9 @@ fn compare(script: &Script, played: &Played) -> Vec<String> {
     for (block, reaction) in script.blocks.iter().zip(&played.reactions) {
         let (recorded, actual) = (block.recorded.as_deref(), reaction.as_deref());
         let (recorded, actual) = (recorded.unwrap_or_default(), actual.unwrap_or_default());
-        if recorded.iter().map(|line| compared(line)).eq(actual.iter().map(|line| compared(line))) {
+        let [old, new] =
+            [recorded, actual].map(|lines| Vec::from_iter(lines.iter().map(|line| compared(line))));
+        if old == new || is_outdated_output(&old, &new, &played.node_names) {
             continue;
         }
         let mut text = format!("{BOLD}{}:{}{PLAIN}\n", script.path, block.line);

@@ -48,7 +48,7 @@ fn every_leak_is_caught_by_run_twice() {
         let [both, first, second] =
             ["both:", "first:", "second:"].map(|label| all_behind(label, &said.out));
         assert_eq!((both.len(), first.len(), second.len()), (10, 1, 1), "{leak}: {}", said.out);
-        assert!(both[9].ends_with("timer Next rings"), "{leak}: {}", both[9]);
+        assert!(both[9].ends_with("timer Next fires"), "{leak}: {}", both[9]);
         assert!(first[0].contains("-> n2->n3 Number#6 Number("), "{leak}: {}", first[0]);
         assert_ne!(first[0], second[0], "{leak}");
         // The line that is offered shows it again, and the message is all there as JSON.

@@ -43,6 +43,18 @@ fn a_single_copy_passes_every_workload_without_faults() {
 }
 
 #[test]
+fn traces_have_no_debug_notation() {
+    for name in PROGRAMS.iter().map(|one| one.name) {
+        let line = format!("trace {name} --format jsonl --set fault=[] --set duration=2s");
+        let trace = run(&Place::new(), "", &line).exits(0).out;
+        assert!(trace.contains("Completed #"), "{name}");
+        for row in trace.lines() {
+            assert_eq!(rehearsal_test_support::debug_notation(row), None, "{name}: {row}");
+        }
+    }
+}
+
+#[test]
 fn the_starter_runs_with_a_program() {
     let place = Place::new();
     assert!(place.run_line("new maelstrom --out lin-kv.toml").exits(0).out.contains("--bin"));

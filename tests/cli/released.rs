@@ -4,7 +4,9 @@ use std::fs;
 use std::path::PathBuf;
 
 use flate2::read::GzDecoder;
-use rehearsal::sim::record::Record;
+use rehearsal::reports::Replay;
+use rehearsal::sim::record::RowKind::{Deliver, Note, SelfMessage, Send, View};
+use rehearsal::sim::record::{Detail, Record};
 use serde_json::{Value, json};
 
 use crate::support::{Place, repository};
@@ -53,8 +55,18 @@ fn preserves(new: &Value, old: &Value) -> bool {
 #[test]
 fn records_deserialize_without_loss() {
     for run in RUNS {
-        let stored = stored_record(run)["record"].take();
+        let mut stored = stored_record(run)["record"].take();
         let mut record: Record = serde_json::from_value(stored.clone()).unwrap();
+        // The engine's rows become typed, and are written in the current wording.
+        let [texts, indices] = ["texts", "says"]
+            .map(|key| stored["trace"]["columns"].as_object_mut().unwrap().remove(key).unwrap());
+        for (row, index) in record.trace.rows().zip(indices.as_array().unwrap()) {
+            let old = texts[usize::try_from(index.as_u64().unwrap()).unwrap()].as_str().unwrap();
+            let is_from_protocol = [Send, Deliver, SelfMessage, Note, View].contains(&row.kind);
+            assert!(is_from_protocol || *row.detail() != Detail::Plain, "{run}: {old}");
+            assert!(old.contains(row.payload()), "{run}: {old}");
+            assert!(!is_from_protocol || row.kind == View || row.text() == old, "{run}: {old}");
+        }
         assert!(preserves(&json!(record), &stored), "{run}");
         record.head.metrics.pop_last();
         assert!(!preserves(&json!(record), &stored), "{run} without one metric");
@@ -71,8 +83,10 @@ fn records_render_with_their_results_plots_and_replay() {
         let page = report().exits(0).out.replace('\u{a0}', "");
         let stored = stored_record(run);
         let head = &stored["record"]["head"];
-        let mut texts =
-            vec![&head["title"], &head["digest"], &stored["reproduce"]["run"], &stored["replay"]];
+        // The replay is converted to the current format.
+        let replay = json!(serde_json::from_value::<Replay>(stored["replay"].clone()).unwrap());
+        assert_ne!(replay, stored["replay"], "{run}");
+        let mut texts = vec![&head["title"], &head["digest"], &stored["reproduce"]["run"], &replay];
         for (list, key) in [("violations", "message"), ("expectations", "measured")] {
             texts.extend(head[list].as_array().unwrap().iter().map(|item| &item[key]));
         }

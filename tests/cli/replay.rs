@@ -58,13 +58,14 @@ fn one_steps_on_and_back_over_the_same_places() {
 fn what_happened_is_found_and_explained() {
     let place = Place::new();
     place.write("crash.toml", CRASH);
-    let lines = "until n1 crashes\nstate client1\nuntil boots again\nback until Pong\nwhy\ndiff\nquit\nstep";
+    let lines =
+        "until n1 crashes\nstate client1\nuntil restarts\nback until Pong\nwhy\ndiff\nquit\nstep";
     let said = replay(&place, &["crash.toml", "--until", "500ms"], lines).exits(0);
     let told = answers(&said);
     assert_eq!(told.len(), 7, "what stands behind `quit` is not read: {}", said.out);
     assert!(told[1].contains("crashes") && told[1].contains("1.0"), "{}", told[1]);
     assert!(told[2].starts_with("state client1\nclient1 at 1"), "{}", told[2]);
-    assert!(told[3].contains("n1 boots again") || told[3].contains("boots again"), "{}", told[3]);
+    assert!(told[3].contains("restarts with 0 records"), "{}", told[3]);
     assert!(told[5].contains("because"), "{}", told[5]);
     assert!(told[6].contains("from 1.2"), "{}", told[6]);
 }

@@ -27,6 +27,7 @@ mod markdown;
 mod negative_controls;
 #[cfg(unix)]
 mod newcomer;
+mod notation;
 mod packages;
 mod prelude;
 mod products;

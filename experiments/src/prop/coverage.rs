@@ -71,17 +71,14 @@ impl Coverage {
             }
         }
         for row in record.trace.rows() {
-            let text = match row.kind {
-                RowKind::Deliver => row.address().into(),
-                RowKind::SelfMessage => row.text(),
-                _ => continue,
-            };
-            let kind = if row.kind == RowKind::Deliver {
-                text.split_once(' ').and_then(|(_link, rest)| rest.split('#').next())
-            } else {
+            let kind = match row.kind {
+                RowKind::Deliver => Some(row.message().0),
                 // A message to the node itself has no address, only its `Debug` form.
-                let mut words = text.split(|c: char| !c.is_alphanumeric() && c != '_');
-                words.find(|word| entry.messages.contains(word))
+                RowKind::SelfMessage => {
+                    let mut words = row.payload().split(|c: char| !c.is_alphanumeric() && c != '_');
+                    words.find(|word| entry.messages.contains(word))
+                }
+                _ => continue,
             };
             self.missed_messages.retain(|missed| Some(*missed) != kind);
         }

@@ -45,7 +45,13 @@ fn a_stall_shows_the_pending_call_and_its_failed_write() {
         rehearsal_experiments::exec::run(&loaded.entry, &loaded.plan, 1, &Watch::TRACED).unwrap();
     let chain = record.causal_chain(&record.head.violations[0]);
     let steps: Vec<_> = chain.iter().map(|row| record.describe(row).1).collect();
-    let expected = ["disks refuse", "starts call", "fails to sync", "disks write", "ends call"];
+    let expected = [
+        "disk write failure:",
+        "starts call",
+        "fails to sync",
+        "disk write failure ends",
+        "ends call",
+    ];
     assert_eq!(steps.len(), expected.len(), "{steps:#?}");
     assert!(steps.iter().zip(expected).all(|(step, start)| step.starts_with(start)), "{steps:#?}");
 

@@ -8,6 +8,7 @@ use rehearsal_sim::check::{Bar, Explanation, Verdict, counter_bounds, final_set,
 use rehearsal_sim::history::{Call, CallId, History};
 use rehearsal_sim::invariant::{Breach, Evidence, Monitor, Note};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::record::readable;
 use rehearsal_sim::service::Outcome;
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::SimTime;
@@ -314,7 +315,7 @@ pub(super) fn blame(call: &Call<Request, Reply>, sentence: String) -> Verdict {
     let at_ns = call.ended.unwrap_or(call.called).0;
     let bar = Bar {
         client: call.client,
-        text: format!("{:?}", call.operation),
+        text: readable(&format!("{:?}", call.operation)).into_owned(),
         called_ns: call.called.0,
         ended_ns: Some(at_ns),
         is_blamed: true,

@@ -267,7 +267,7 @@ fn trace_text(record: &Record) -> String {
     for row in record.trace.rows() {
         let node = row.node.map_or("-", |id| record.nodes[id as usize].name.as_str());
         let at = rehearsal_sim::time::SimTime(row.at_ns);
-        let (kind, address, says) = (row.kind.name(), row.address(), row.text());
+        let (kind, address, says) = (row.kind.name(), row.address(), row.display());
         let _ = write!(text, "{at} {node:<8} {kind:<9} {address} {}", clean(&says));
         text.truncate(text.trim_end().len());
         text.push('\n');

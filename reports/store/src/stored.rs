@@ -207,12 +207,13 @@ fn window(record: &Record) -> (Trace, String) {
     let sentence = if kept.len() == trace.len() { String::new() } else { sentence };
     let chain = record.head.violations.iter().take(1).flat_map(|first| record.causal_chain(first));
     let chain: BTreeSet<_> = chain.flat_map(|row| [Some(row.id), row.cause]).flatten().collect();
-    let rows = trace.rows().take(kept.end).enumerate();
-    let rows = rows
-        .filter(|(index, row)| kept.contains(index) || chain.contains(&row.id) || row.is_fault());
-    let mut stored: Trace = rows.map(|(_, row)| row.to_row()).collect();
+    let mut stored = Trace::default();
     (stored.omitted, stored.window) = (trace.omitted, trace.window.clone());
-    stored.copy_citations(trace);
+    if !kept.is_empty() {
+        stored = trace.select(&|index, row| {
+            index < kept.end && (kept.contains(&index) || chain.contains(&row.id) || row.is_fault())
+        });
+    }
     (stored, sentence)
 }
 

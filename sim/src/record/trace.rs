@@ -1,21 +1,30 @@
 //! The trace of a run: what happened, step by step, and what led to what.
 //!
-//! A row takes 40 bytes and its text once: the text of a message that arrives is that of the message
-//! that was sent. Rows are read through [`Row`], which borrows, or copied out as [`TraceRow`].
+//! A row is a [`Detail`] and a payload, and its text is rendered on demand. It takes 48 bytes, and a
+//! delivered message shares its payload with the row that sent it. Rows are read through [`Row`],
+//! which borrows, or copied out as [`TraceRow`].
 
 mod citations;
+mod detail;
 mod laws;
+mod legacy;
+mod render;
 mod stored;
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
-use std::fmt::Write as _;
 
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::citations::Citation;
+pub use self::detail::{
+    CallOutcome, CloseReason, ConnectionChange, Detail, DropReason, FaultScope, FaultType,
+    NodeFault, UnsyncedWrites, Wait,
+};
 pub(super) use self::laws::is_about_connection;
+pub use self::legacy::is_outdated_output;
+use super::notation::readable;
 
 /// What happened, step by step, in order.
 ///
@@ -116,7 +125,7 @@ impl RowKind {
 }
 
 /// One row of a trace, lent by it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Eq)]
 pub struct Row<'a> {
     /// Its number, counted from 0 over the whole run.
     pub id: u64,
@@ -133,7 +142,19 @@ pub struct Row<'a> {
     pub cause: Option<u64>,
     stream: &'a str,
     nth: u32,
+    detail: &'a Detail,
     raw: &'a str,
+}
+
+/// A row equals its copy that went through a [`TraceRow`], which keeps only the text of the detail.
+impl PartialEq for Row<'_> {
+    fn eq(&self, other: &Self) -> bool {
+        let place = |row: &Self| (row.id, row.at_ns, row.kind, row.node, row.peer, row.cause);
+        place(self) == place(other)
+            && (self.stream, self.nth) == (other.stream, other.nth)
+            && ((self.detail, self.raw) == (other.detail, other.raw)
+                || self.detail.text(self.raw) == other.detail.text(other.raw))
+    }
 }
 
 /// One row of a trace on its own: what a record in JSON tells of it.
@@ -187,21 +208,28 @@ impl fmt::Display for FieldChange {
 }
 
 impl FieldChange {
-    /// The changes as a row keeps them: a line each, of the name, what it is, and what it was.
-    pub(crate) fn pack(changes: &[FieldChange]) -> String {
-        let mut packed = String::new();
-        let plain = |text: &str| text.replace(['\t', '\n'], " ");
-        for FieldChange { field, from, to } in changes {
-            let gap = if packed.is_empty() { "" } else { "\n" };
-            write!(packed, "{gap}{}\t", plain(field)).expect("a string takes text");
-            if let Some(to) = to {
-                write!(packed, "={}", plain(to)).expect("a string takes text");
-            }
-            if let Some(from) = from {
-                write!(packed, "\t={}", plain(from)).expect("a string takes text");
+    /// Appends a change to the payload of a row: a line with the name, the new value and the old one.
+    pub(crate) fn pack(packed: &mut String, field: &str, from: Option<&str>, to: Option<&str>) {
+        fn push(packed: &mut String, text: &str) {
+            if text.bytes().any(|byte| byte <= b'\n') {
+                packed.push_str(&text.replace(['\t', '\n'], " "));
+            } else {
+                packed.push_str(text);
             }
         }
-        packed
+        if !packed.is_empty() {
+            packed.push('\n');
+        }
+        push(packed, field);
+        packed.push('\t');
+        if let Some(to) = to {
+            packed.push('=');
+            push(packed, to);
+        }
+        if let Some(from) = from {
+            packed.push_str("\t=");
+            push(packed, from);
+        }
     }
 
     fn unpack(line: &str) -> FieldChange {
@@ -222,10 +250,48 @@ impl<'a> Row<'a> {
         }
     }
 
-    /// The story in one line.
+    /// For messages, the type and the number among those of that type on the link: `AppendEntries`
+    /// and 3. Otherwise an empty text and 0.
+    pub fn message(&self) -> (&'a str, u32) {
+        let link = self.stream.bytes().position(|byte| byte == b' ');
+        (&self.stream[link.map_or(0, |end| end + 1)..], self.nth)
+    }
+
+    /// What happened, as data. Programs should match on this instead of the text.
+    pub fn detail(&self) -> &'a Detail {
+        self.detail
+    }
+
+    /// The ID of the call that the row begins or ends.
+    pub fn call(&self) -> Option<u64> {
+        match self.detail {
+            Detail::Call { id, .. } | Detail::Reply { id, .. } => Some(*id),
+            _ => None,
+        }
+    }
+
+    /// The message, event, timer, operation or result, as its `Debug` implementation writes it,
+    /// with the names of nodes. [`Detail`] describes the payloads of other rows. Empty for views.
+    pub fn payload(&self) -> &'a str {
+        if self.kind == RowKind::View { "" } else { self.raw }
+    }
+
+    /// The text to show to people: [`Row::text`] without Rust's debug notation.
+    pub fn display(&self) -> Cow<'a, str> {
+        match self.kind {
+            RowKind::View => Cow::Owned(readable(&self.text()).into_owned()),
+            RowKind::Fault | RowKind::Violation => self.text(),
+            _ => match readable(self.raw) {
+                Cow::Borrowed(payload) => self.detail.text(payload),
+                Cow::Owned(payload) => Cow::Owned(self.detail.text(&payload).into_owned()),
+            },
+        }
+    }
+
+    /// The row in one line, with its payload unchanged. The wording can change between versions.
     pub fn text(&self) -> Cow<'a, str> {
         if self.kind != RowKind::View {
-            return Cow::Borrowed(self.raw);
+            return self.detail.text(self.raw);
         }
         let changes: Vec<String> = self.changes().map(|change| change.to_string()).collect();
         Cow::Owned(changes.join(", "))
@@ -235,6 +301,21 @@ impl<'a> Row<'a> {
     pub fn changes(&self) -> impl Iterator<Item = FieldChange> + use<'a> {
         let packed = if self.kind == RowKind::View { self.raw } else { "" };
         packed.lines().map(FieldChange::unpack)
+    }
+
+    /// Visits the name and the new value of each of [`Row::changes`], without allocating.
+    pub fn for_each_change(&self, visit: &mut dyn FnMut(&'a str, Option<&'a str>)) {
+        let split = |text: &'a str, separator| {
+            let end = text.bytes().position(|byte| byte == separator || byte == b'\n');
+            text.split_at(end.unwrap_or(text.len()))
+        };
+        let mut rest = if self.kind == RowKind::View { self.raw } else { "" };
+        while !rest.is_empty() {
+            let (field, values) = split(rest, b'\t');
+            let to = values.strip_prefix("\t=").map(|to| split(to, b'\t'));
+            visit(field, to.map(|(to, _)| to));
+            rest = split(to.map_or(values, |(_, from)| from), b'\n').1.get(1..).unwrap_or("");
+        }
     }
 
     /// The row on its own.
@@ -284,11 +365,28 @@ impl Trace {
 
     /// A stretch of the rows, as a trace that says the same about what was left out of the run.
     pub fn stretch(&self, rows: std::ops::Range<usize>) -> Trace {
-        let some = self.rows().skip(rows.start).take(rows.len()).map(|row| row.to_row());
-        let mut trace: Trace = some.collect();
-        (trace.omitted, trace.window) = (self.omitted, self.window.clone());
+        self.select(&|index, _| rows.contains(&index))
+    }
+
+    /// A copy with the rows that `keep` accepts, given each row and its position.
+    pub fn select(&self, keep: &dyn Fn(usize, &Row<'_>) -> bool) -> Trace {
+        let mut trace =
+            Trace { omitted: self.omitted, window: self.window.clone(), ..Trace::default() };
+        let mut known = BTreeMap::new();
+        for (_, row) in self.rows().enumerate().filter(|(index, row)| keep(*index, row)) {
+            trace.append(&row, &mut known);
+        }
         trace.copy_citations(self);
         trace
+    }
+
+    /// Adds a row, which keeps its number. `known` is the index of `streams`.
+    fn append(&mut self, row: &Row<'_>, known: &mut BTreeMap<String, u32>) {
+        if self.parts.last().is_none_or(|part| part.next() != row.id) {
+            self.parts.push(Part::new(row.id));
+        }
+        let new = NewRow::of(row, known, &mut self.streams);
+        self.parts.last_mut().expect("there is a part").push(new, row.raw, None);
     }
 
     pub(crate) fn new(parts: Vec<Part>, streams: Vec<String>) -> Trace {
@@ -302,13 +400,23 @@ impl FromIterator<TraceRow> for Trace {
         let mut trace = Trace::default();
         let mut known = BTreeMap::new();
         for row in rows {
-            let follows = trace.parts.last().is_some_and(|part| part.next() == row.id);
-            if !follows {
-                trace.parts.push(Part::new(row.id));
+            let (detail, mut payload) = match row.kind {
+                RowKind::View => Default::default(),
+                kind => legacy::parse(kind, &row.text),
+            };
+            for change in row.changes.iter().filter(|_| row.kind == RowKind::View) {
+                let FieldChange { field, from, to } = change;
+                FieldChange::pack(&mut payload, field, from.as_deref(), to.as_deref());
             }
-            let new = NewRow::of(&row, &mut known, &mut trace.streams);
-            let text = new.text_of(&row);
-            trace.parts.last_mut().expect("just made").push(&new, &text, None);
+            let counted = row.address.rsplit_once('#').and_then(|(stream, digits)| {
+                let nth: u32 = digits.parse().ok()?;
+                (nth > 0 && nth.to_string() == digits).then_some((stream, nth))
+            });
+            let (stream, nth) = counted.unwrap_or((&row.address, 0));
+            let TraceRow { id, at_ns, kind, node, peer, cause, .. } = row;
+            let (detail, raw) = (&detail, payload.as_str());
+            let row = Row { id, at_ns, kind, node, peer, cause, stream, nth, detail, raw };
+            trace.append(&row, &mut known);
         }
         trace
     }
@@ -346,11 +454,13 @@ struct Packed {
     nth: u32,
     /// How many rows before it the cause stands; 0 for none.
     back: u32,
+    /// An index into the details of the part, or `NONE` for a plain row.
+    detail: u32,
     kind: RowKind,
 }
 
 /// What is to be said in a row, beside its text and number.
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 pub(crate) struct NewRow {
     pub(crate) at_ns: u64,
     pub(crate) kind: RowKind,
@@ -359,39 +469,32 @@ pub(crate) struct NewRow {
     /// For messages: the place of what it is called, and its count.
     pub(crate) message: Option<(u32, u32)>,
     pub(crate) cause: Option<u64>,
+    pub(crate) detail: Detail,
 }
 
 impl NewRow {
-    /// What a row on its own says; messages are called as `streams` lists them.
+    /// A copy of a row of another trace. Its stream is added to `streams`, whose index is `known`.
     pub(crate) fn of(
-        row: &TraceRow,
+        row: &Row<'_>,
         known: &mut BTreeMap<String, u32>,
         streams: &mut Vec<String>,
     ) -> NewRow {
-        let split = row.address.rsplit_once('#');
-        let counted = split.and_then(|(stream, nth)| {
-            let nth: u32 = nth.parse().ok()?;
-            (nth > 0 && nth.to_string().len() + stream.len() + 1 == row.address.len())
-                .then_some((stream, nth))
-        });
-        let (stream, nth) = counted.unwrap_or((&row.address, 0));
-        let message = (!row.address.is_empty()).then(|| {
-            let place = *known.entry(stream.to_owned()).or_insert_with(|| {
-                streams.push(stream.to_owned());
+        let message = (!row.stream.is_empty() || row.nth > 0).then(|| {
+            let place = *known.entry(row.stream.to_owned()).or_insert_with(|| {
+                streams.push(row.stream.to_owned());
                 u32::try_from(streams.len() - 1).expect("few links")
             });
-            (place, nth)
+            (place, row.nth)
         });
-        let TraceRow { at_ns, kind, node, peer, cause, .. } = *row;
-        NewRow { at_ns, kind, node, peer, message, cause }
+        let Row { at_ns, kind, node, peer, cause, .. } = *row;
+        NewRow { at_ns, kind, node, peer, message, cause, detail: row.detail.clone() }
     }
+}
 
-    /// The text that a row on its own keeps.
-    pub(crate) fn text_of<'a>(&self, row: &'a TraceRow) -> Cow<'a, str> {
-        match row.kind {
-            RowKind::View => Cow::Owned(FieldChange::pack(&row.changes)),
-            _ => Cow::Borrowed(&row.text),
-        }
+impl<'a> Row<'a> {
+    /// The payload, or the packed changes of a view.
+    pub(crate) fn raw(&self) -> &'a str {
+        self.raw
     }
 }
 
@@ -401,14 +504,16 @@ pub(crate) struct Part {
     /// The number of the first row.
     first: u64,
     rows: Vec<Packed>,
-    /// Their texts, one behind the other.
+    /// Their payloads, concatenated.
     texts: String,
+    /// The details of the rows that are not plain, in order.
+    details: Vec<Detail>,
 }
 
 impl Part {
     /// No rows yet; the first will have this number.
     pub(crate) fn new(first: u64) -> Part {
-        Part { first, rows: Vec::new(), texts: String::new() }
+        Part { first, ..Part::default() }
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -432,9 +537,15 @@ impl Part {
         self.texts.get(row.text as usize..row.text as usize + row.length as usize).unwrap_or("")
     }
 
+    /// The payload of the row with this number, if it is here and sends a message.
+    pub(crate) fn sent(&self, id: u64) -> Option<&str> {
+        let row = self.rows.get(self.place(id)?)?;
+        (row.kind == RowKind::Send).then(|| self.text(row))
+    }
+
     /// Adds a row. Where it says the same as an earlier one, `alike`, its text is kept once. Of more
     /// than 4 GB of texts the last are not kept.
-    pub(crate) fn push(&mut self, new: &NewRow, text: &str, alike: Option<u64>) {
+    pub(crate) fn push(&mut self, new: NewRow, text: &str, alike: Option<u64>) {
         let known = alike.filter(|id| self.has(*id)).and_then(|id| self.rows.get(self.place(id)?));
         let shared = known.filter(|row| self.text(row) == text).map(|row| (row.text, row.length));
         let (text, length) = shared.unwrap_or_else(|| {
@@ -446,6 +557,11 @@ impl Part {
         });
         let back = new.cause.and_then(|cause| self.next().checked_sub(cause));
         let (stream, nth) = new.message.unwrap_or((NONE, 0));
+        let mut detail = NONE;
+        if !matches!(new.detail, Detail::Plain) {
+            detail = u32::try_from(self.details.len()).unwrap_or(NONE);
+            self.details.push(new.detail);
+        }
         self.rows.push(Packed {
             at_ns: new.at_ns,
             text,
@@ -455,6 +571,7 @@ impl Part {
             stream,
             nth,
             back: back.and_then(|back| u32::try_from(back).ok()).unwrap_or(0),
+            detail,
             kind: new.kind,
         });
     }
@@ -472,13 +589,16 @@ impl Part {
             cause: id.checked_sub(u64::from(packed.back)).filter(|cause| *cause < id),
             stream: streams.get(packed.stream as usize).map_or("", String::as_str),
             nth: packed.nth,
+            detail: self.details.get(packed.detail as usize).unwrap_or(&Detail::Plain),
             raw: self.text(packed),
         }
     }
 
     /// Forgets the oldest rows, and the texts that only they had.
     pub(crate) fn forget(&mut self, rows: usize) {
-        self.rows.drain(..rows);
+        let details = self.rows.drain(..rows).filter(|row| row.detail != NONE).count();
+        self.details.drain(..details);
+        let details = u32::try_from(details).expect("the rows hold their indices");
         self.first += rows as u64;
         let texts = std::mem::take(&mut self.texts);
         let mut moved: BTreeMap<(u32, u32), u32> = BTreeMap::new();
@@ -490,6 +610,9 @@ impl Part {
                 place
             });
             row.text = place;
+            if row.detail != NONE {
+                row.detail -= details;
+            }
         }
     }
 
@@ -501,11 +624,10 @@ impl Part {
         later
     }
 
-    /// Takes all rows away, each on its own.
-    pub(crate) fn drain(&mut self, streams: &[String]) -> Vec<TraceRow> {
-        let rows = (0..self.rows.len()).map(|place| self.row(place, streams).to_row()).collect();
+    /// Removes all rows, and passes each to `take`.
+    pub(crate) fn drain(&mut self, streams: &[String], take: &mut dyn FnMut(Row<'_>)) {
+        (0..self.rows.len()).for_each(|place| take(self.row(place, streams)));
         *self = Part::new(self.next());
-        rows
     }
 }
 

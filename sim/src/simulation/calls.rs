@@ -9,7 +9,7 @@ use super::world::Tag;
 use super::{Event, Simulation};
 use crate::history::CallId;
 use crate::protocol::NodeId;
-use crate::record::{RowKind, ViolationKind};
+use crate::record::{CallOutcome, Detail, RowKind, ViolationKind};
 use crate::service::Outcome;
 use crate::simulation::ledger::Status;
 use crate::time::Span;
@@ -27,9 +27,10 @@ impl<P: State> Simulation<'_, P> {
         self.world.digest.word(what.draw);
         what.size.iter().for_each(|size| self.world.digest.word(*size));
         self.world.causes(|causes| causes.user_calls(user));
-        self.world.trace(RowKind::Call, Some(client), || {
-            format!("call {}: {operation:?}{}", call.0, self.nodes[client.index()].waits())
-        });
+        if self.world.is_observed {
+            let detail = Detail::Call { id: call.0, wait: self.nodes[client.index()].waits() };
+            self.world.trace_value(RowKind::Call, client, detail, &operation);
+        }
         if self.nodes[client.index()].is_up() && !self.turns_away(client) {
             self.step(client, Input::Call { id: call, operation });
         } else {
@@ -63,11 +64,15 @@ impl<P: State> Simulation<'_, P> {
         let now = self.world.now;
         let Some((client, user)) = self.world.ledger.end(now, call, status) else { return };
         self.world.digest(Tag::Reply, u64::from(node.0), call.0, status as u64);
-        self.world.trace(RowKind::Reply, Some(node), || match &outcome {
-            Outcome::Ok(reply) => format!("call {} ends: {reply:?}", call.0),
-            Outcome::Failed => format!("call {} failed, without effect", call.0),
-            Outcome::Unknown => format!("call {} ends, and nobody knows how", call.0),
-        });
+        if self.world.is_observed {
+            let detail = |outcome| Detail::Reply { id: call.0, outcome };
+            let (world, kind) = (&mut self.world, RowKind::Reply);
+            match &outcome {
+                Outcome::Ok(reply) => world.trace_value(kind, node, detail(CallOutcome::Ok), reply),
+                Outcome::Failed => world.trace(kind, Some(node), detail(CallOutcome::Failed), ""),
+                Outcome::Unknown => world.trace(kind, Some(node), detail(CallOutcome::Unknown), ""),
+            }
+        }
         self.host.end_call(&mut self.world, call, outcome);
         if let (Some(user), Some(workload)) = (user, &mut self.world.workload) {
             let mut wait = workload.think(user);

@@ -4,7 +4,7 @@ use std::fmt::{Debug, Write as _};
 
 use super::Digest;
 use super::trace::Tracer;
-use crate::record::RowKind;
+use crate::record::{Detail, RowKind};
 use crate::time::SimTime;
 
 #[derive(Debug, Default)]
@@ -28,7 +28,7 @@ impl Checksum {
     pub(super) fn finish(self, end: SimTime) -> Tracer {
         let mut tracer = Tracer::new(1);
         let text = format!("the checksum of messages, events and node states is {}", self.digest);
-        tracer.add(end.0, RowKind::Note, None, &text);
+        tracer.add(end.0, RowKind::Note, None, Detail::Plain, &text);
         tracer
     }
 }

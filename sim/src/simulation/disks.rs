@@ -5,7 +5,7 @@ use super::engine::Engine;
 use super::world::Tag;
 use crate::protocol::NodeId;
 use crate::random::{Purpose, Seed, Stream};
-use crate::record::RowKind;
+use crate::record::{Detail, NodeFault, RowKind};
 
 impl<'a> dyn Engine<'a> + '_ {
     /// A disk refused a sync. The node hears of it, once it does not stand still.
@@ -14,10 +14,7 @@ impl<'a> dyn Engine<'a> + '_ {
         self.world_mut().digest(Tag::WriteFailed, u64::from(id.0), lost, 0);
         self.world_mut().count("writes_failed", lost);
         self.world_mut().causes(|causes| causes.wrote(id, lost));
-        self.world_mut().trace(RowKind::Sync, Some(id), || match lost {
-            1 => "refuses 1 write, which is lost".to_owned(),
-            _ => format!("refuses {lost} writes, which are lost"),
-        });
+        self.world_mut().trace(RowKind::Sync, Some(id), Detail::SyncFailed { writes: lost }, "");
         self.hear_of_lost_writes(id, lost);
     }
 
@@ -43,10 +40,7 @@ impl<'a> dyn Engine<'a> + '_ {
     pub(super) fn rotted(&mut self, id: NodeId, records: u64) {
         self.world_mut().digest(Tag::Damage, u64::from(id.0), 1, records);
         self.world_mut().count("records_damaged", records);
-        self.world_mut().trace(RowKind::Fault, Some(id), || match records {
-            1 => "has bit rot: 1 record on its disk is unreadable".to_owned(),
-            _ => format!("has bit rot: {records} records on its disk are unreadable"),
-        });
+        self.world_mut().trace_fault(id, NodeFault::BitRot(records), "");
     }
 
     /// The disk of a node that is down is emptied.
@@ -54,9 +48,6 @@ impl<'a> dyn Engine<'a> + '_ {
         let records = self.node_mut(id).disk_mut().wipe();
         self.world_mut().digest(Tag::Damage, u64::from(id.0), 2, records as u64);
         self.world_mut().count("disks_wiped", 1);
-        self.world_mut().trace(RowKind::Fault, Some(id), || match records {
-            1 => "has its disk wiped, with 1 record".to_owned(),
-            _ => format!("has its disk wiped, with {records} records"),
-        });
+        self.world_mut().trace_fault(id, NodeFault::Wipe(records as u64), "");
     }
 }

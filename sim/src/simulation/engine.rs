@@ -140,8 +140,8 @@ pub(crate) trait Actor {
     fn paused(&self) -> Option<SimTime>;
     /// It stands still from now on, or goes on.
     fn pause(&mut self, since: Option<SimTime>, now: SimTime);
-    /// What a trace says of an input that it does not take at once.
-    fn waits(&self) -> &'static str;
+    /// Why an input would have to wait.
+    fn waits(&self) -> Option<crate::record::Wait>;
     /// For how long it did not stand still.
     fn ran(&self, now: SimTime) -> SimTime;
     /// Its clocks, to be made wrong.

@@ -58,6 +58,7 @@ mod versions;
 mod workload;
 mod world;
 
+pub(crate) use self::clock::WALL_START;
 use std::sync::Arc;
 
 pub use crate::plan::cache::Laws;

@@ -17,7 +17,7 @@ use crate::law::Sampler;
 use crate::prefetch;
 use crate::protocol::{Kinds as _, NodeId, Standing};
 use crate::random::{Purpose, Stream};
-use crate::record::Health;
+use crate::record::{Health, Wait};
 use crate::skew::{Drift, Offset};
 use crate::time::{LocalTime, SimTime, Span};
 use crate::view::View;
@@ -126,14 +126,14 @@ impl<P: State> Node<P> {
         self.state.is_some()
     }
 
-    /// What a trace says of an input: one that meets a node standing still is taken later.
-    pub(crate) fn waits(&self) -> &'static str {
+    /// Why an input would have to wait.
+    pub(crate) fn waits(&self) -> Option<Wait> {
         if self.paused.is_some() {
-            " (waits until the node goes on)"
+            Some(Wait::Paused)
         } else if self.processor().is_some_and(Processor::is_busy) {
-            " (waits for the processor)"
+            Some(Wait::Busy)
         } else {
-            ""
+            None
         }
     }
 
@@ -181,7 +181,7 @@ impl<P: State> Actor for Node<P> {
         }
     }
 
-    fn waits(&self) -> &'static str {
+    fn waits(&self) -> Option<Wait> {
         Node::waits(self)
     }
 

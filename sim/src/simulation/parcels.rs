@@ -8,7 +8,7 @@ use super::engine::Engine;
 use super::event::Due;
 use super::network::{Address, Fate, Sent, Way};
 use super::world::{Tag, World};
-use crate::record::RowKind;
+use crate::record::{Detail, DropReason, RowKind};
 use crate::time::SimTime;
 
 /// A copy under way, aside of the queue. What it says lies with the protocol's types, under the same
@@ -30,9 +30,9 @@ struct Parcel {
     is_severed: bool,
 }
 
-/// Why a message is dropped. The values are part of the digest.
+/// The counter that a dropped message adds to. The values are part of the digest.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum DropReason {
+pub(super) enum DropClass {
     Loss = 1,
     Cut = 2,
     Down = 3,
@@ -118,21 +118,21 @@ impl World {
         Parcel { at, sent, bytes, place, hop: 0, stage, is_packet: false, is_severed: false }
     }
 
-    fn drop_in_flight(&mut self, at: Address, sent: SimTime, reason: DropReason, text: &str) {
+    fn drop_in_flight(&mut self, at: Address, sent: SimTime, class: DropClass, reason: DropReason) {
         let dropped = &mut self.messages.dropped;
-        let counter = match reason {
-            DropReason::Loss => &mut dropped.loss,
-            DropReason::Cut => &mut dropped.cut,
-            DropReason::NoRoute => &mut dropped.no_route,
-            DropReason::Overflow => &mut dropped.overflow,
-            DropReason::Corrupt => &mut dropped.corrupt,
-            DropReason::Down => &mut dropped.down,
-            DropReason::Refused => &mut dropped.refused,
+        let counter = match class {
+            DropClass::Loss => &mut dropped.loss,
+            DropClass::Cut => &mut dropped.cut,
+            DropClass::NoRoute => &mut dropped.no_route,
+            DropClass::Overflow => &mut dropped.overflow,
+            DropClass::Corrupt => &mut dropped.corrupt,
+            DropClass::Down => &mut dropped.down,
+            DropClass::Refused => &mut dropped.refused,
         };
         *counter += 1;
         self.wire.leave(self.now, sent);
         self.messages.in_flight -= 1;
-        self.drops(at, reason as u64, text);
+        self.drops(at, class as u64, reason);
     }
 }
 
@@ -166,7 +166,7 @@ impl<'a> dyn Engine<'a> + '_ {
         for (handle, at, sent) in self.under_way() {
             if self.world().network.is_partitioned(at.from(), at.to()) {
                 let quote = self.cancel_arrival(handle);
-                self.world_mut().drop_in_flight(at, sent, DropReason::Cut, SEVERED);
+                self.world_mut().drop_in_flight(at, sent, DropClass::Cut, DropReason::Severed);
                 self.report_unreachable(at, quote);
             }
         }
@@ -193,9 +193,9 @@ impl<'a> dyn Engine<'a> + '_ {
         let world = self.world_mut();
         let parcel = world.parcels.of(number);
         match parcel.stage {
-            _ if parcel.is_severed => self.drop_parcel(number, DropReason::Cut, SEVERED),
+            _ if parcel.is_severed => self.drop_parcel(number, DropClass::Cut, DropReason::Severed),
             Stage::Arriving => self.packet_arrives(number),
-            Stage::Spoilt => self.drop_parcel(number, DropReason::Corrupt, "it arrives corrupt"),
+            Stage::Spoilt => self.drop_parcel(number, DropClass::Corrupt, DropReason::Corrupt),
             _ => self.send_on(number),
         }
     }
@@ -207,9 +207,9 @@ impl<'a> dyn Engine<'a> + '_ {
         let (at, bytes) = (parcel.at, parcel.bytes);
         let way = world.network.way(at, parcel.place, parcel.hop);
         match way {
-            Way::Cut => self.drop_parcel(number, DropReason::Cut, CUT),
+            Way::Cut => self.drop_parcel(number, DropClass::Cut, DropReason::Partition),
             Way::Nowhere => {
-                self.drop_parcel(number, DropReason::NoRoute, "no route leads to the receiver");
+                self.drop_parcel(number, DropClass::NoRoute, DropReason::NoRoute);
             }
             Way::Clogged => {
                 parcel.stage = Stage::Clogged;
@@ -224,7 +224,7 @@ impl<'a> dyn Engine<'a> + '_ {
                     self.schedule_wire(wire);
                 }
                 Sent::Overflows => {
-                    self.drop_parcel(number, DropReason::Overflow, "the queue of the link is full");
+                    self.drop_parcel(number, DropClass::Overflow, DropReason::QueueFull);
                 }
             },
         }
@@ -236,7 +236,7 @@ impl<'a> dyn Engine<'a> + '_ {
         let world = self.world_mut();
         let parcel = world.parcels.of(number);
         if parcel.is_severed {
-            return self.drop_parcel(number, DropReason::Cut, SEVERED);
+            return self.drop_parcel(number, DropClass::Cut, DropReason::Severed);
         }
         let (fate, place) = world.network.emerge(world.now, parcel.at, line, parcel.hop);
         match (fate, place) {
@@ -255,22 +255,22 @@ impl<'a> dyn Engine<'a> + '_ {
                 parcel.stage = Stage::Spoilt;
                 self.queue_parcel(arrival, number);
             }
-            (Fate::Lost, _) => self.drop_parcel(number, DropReason::Loss, "lost"),
-            (Fate::Cut, _) => self.drop_parcel(number, DropReason::Cut, "its link was cut"),
+            (Fate::Lost, _) => self.drop_parcel(number, DropClass::Loss, DropReason::Lost),
+            (Fate::Cut, _) => self.drop_parcel(number, DropClass::Cut, DropReason::LinkCut),
             (Fate::Undecided, _) => unreachable!("a link decides"),
         }
     }
 
     /// Drops a message, or reports the loss of a packet to its connection.
-    pub(super) fn drop_parcel(&mut self, number: u32, reason: DropReason, text: &str) {
+    pub(super) fn drop_parcel(&mut self, number: u32, class: DropClass, reason: DropReason) {
         if self.world_mut().parcels.of(number).is_packet {
-            return self.packet_lost(number, reason, text);
+            return self.packet_lost(number, class, reason);
         }
         let quote = self.forget_parcel(number);
         let world = self.world_mut();
         let (at, sent) = world.parcels.remove(number);
-        world.drop_in_flight(at, sent, reason, text);
-        if matches!(reason, DropReason::Cut | DropReason::NoRoute) {
+        world.drop_in_flight(at, sent, class, reason);
+        if matches!(class, DropClass::Cut | DropClass::NoRoute) {
             self.report_unreachable(at, quote);
         }
     }
@@ -333,11 +333,11 @@ impl<'a> dyn Engine<'a> + '_ {
         let world = self.world_mut();
         if world.by_hand || is_off || !world.network.refuses() {
             world.messages.dropped.down += 1;
-            world.drops(at, 3, "the receiver is down");
+            world.drops(at, 3, DropReason::ReceiverDown);
             return self.report_unreachable(at, quote);
         }
         world.messages.dropped.refused += 1;
-        world.drops(at, 6, "the receiver's host refuses it: the process is down");
+        world.drops(at, 6, DropReason::ProcessDown);
         if let Some(heard) = world.network.refusal(world.now, at) {
             let incarnation = self.node(at.from()).incarnation();
             self.schedule(heard, Due::Refused(at, incarnation, quote));
@@ -352,12 +352,8 @@ impl<'a> dyn Engine<'a> + '_ {
             let waits = node.waits();
             let world = self.world_mut();
             world.digest_address(Tag::Refused, at, 0);
-            world.trace_message(RowKind::Refused, at, || format!("was refused{waits}"));
+            world.trace_message(RowKind::Refused, at, Detail::Refused(waits));
             self.hear_of_refusal(at, quote);
         }
     }
 }
-
-/// What a trace says of a copy that a partition stops.
-pub(super) const CUT: &str = "cut off by a partition";
-const SEVERED: &str = "in flight when a partition began";

@@ -16,7 +16,7 @@ use crate::effects::{Effect, Recorded};
 use crate::plan::{self, Plan};
 use crate::protocol::NodeId;
 use crate::random::{Purpose, Seed, Stream};
-use crate::record::RowKind;
+use crate::record::DropReason;
 use crate::time::{LocalTime, SimTime, Span};
 
 /// What sets one node apart.
@@ -97,11 +97,10 @@ impl<P: State> Node<P> {
         self.quirks.as_mut()?.processor.as_mut()
     }
 
-    /// In a trace, what is wrong with its clocks when it boots for the first time.
-    pub(super) fn tells_of_its_clock(&self) -> String {
+    /// The offset and the drift of the node's clock; empty if it has neither.
+    pub(super) fn clock_error(&self) -> String {
         let clocks = self.quirks.as_ref().and_then(|quirks| quirks.clocks.as_ref());
-        let wrong = clocks.map_or(String::new(), Clocks::wrong);
-        if wrong.is_empty() { wrong } else { format!(" with a clock that is wrong: by {wrong}") }
+        clocks.map_or(String::new(), Clocks::wrong)
     }
 
     /// For how long the node did not stand still.
@@ -153,13 +152,14 @@ impl<P: State> Simulation<'_, P> {
         if is_full && world.transport.is_none() {
             world.messages.dropped.overflow += 1;
             world.count("processor_overflows", 1);
-            world.drops(at, FULL, "the receiver's inbox is full");
+            world.drops(at, FULL, DropReason::InboxFull);
             return;
         }
         world.messages.delivered += 1;
         world.digest_address(Tag::Deliver, at, 0);
-        let waits = || self.nodes[id.index()].waits();
-        world.trace_message(RowKind::Deliver, at, || format!("{body:?}{}", waits()));
+        if world.tracer.is_some() {
+            world.trace_delivery(at, &body, self.nodes[id.index()].waits());
+        }
         if self.world.faults.triggers.on_messages {
             self.engine().message_delivered(at);
         }

@@ -6,7 +6,6 @@ use super::disk::Write;
 use super::event::Due;
 use super::host::{Host as _, Input, State};
 use super::network::{Address, Drawn, Fate};
-use super::parcels::CUT;
 use super::queue::{EventQueue, Handle};
 use super::timers::Armed;
 use super::world::Tag;
@@ -15,7 +14,7 @@ use crate::authoring::disk::discard_failed_boot;
 use crate::effects::{Effect, Recorded};
 use crate::invariant::Note;
 use crate::protocol::{Kinds, Message, NodeId, Standing};
-use crate::record::RowKind;
+use crate::record::{Detail, DropReason, RowKind};
 use crate::service::Outcome;
 use crate::time::{LocalTime, SimTime, Span, SpanRange};
 
@@ -32,15 +31,13 @@ impl<P: State> Simulation<'_, P> {
         self.world.digest(Tag::Boot, u64::from(id.0), incarnation, survivors.len() as u64);
         self.misread(id, &survivors);
         self.trace_boot(id);
-        let node = &self.nodes[id.index()];
-        self.world.trace(RowKind::Boot, Some(id), || {
-            let records = survivors.len();
-            match (incarnation, records) {
-                (0, 0) => format!("boots{}", node.tells_of_its_clock()),
-                (_, 1) => "boots again, with 1 record on disk".to_owned(),
-                _ => format!("boots again, with {records} records on disk"),
-            }
-        });
+        if self.world.is_observed {
+            let (detail, clock_error) = match (incarnation, survivors.len() as u64) {
+                (0, 0) => (Detail::Boot, self.nodes[id.index()].clock_error()),
+                (_, records) => (Detail::Restart { records }, String::new()),
+            };
+            self.world.trace(RowKind::Boot, Some(id), detail, &clock_error);
+        }
         let (state, context) = self.nodes[id.index()].enter(id, self.world.now);
         self.inside = Some((id, Occasion::Boot));
         let standing =
@@ -259,7 +256,7 @@ impl<P: State> Simulation<'_, P> {
         let world = &mut self.world;
         world.messages.duplicated += 1;
         world.digest_address(Tag::Duplicate, at, 0);
-        world.trace_message(RowKind::Duplicate, at, || "the network makes a copy".to_owned());
+        world.trace_message(RowKind::Duplicate, at, Detail::Duplicate);
         let copied = at.copied();
         let drawn = world.network.drawn(copied);
         self.send_copy(copied, drawn, body);
@@ -297,11 +294,11 @@ impl<P: State> Simulation<'_, P> {
             }
             Fate::Lost => {
                 world.messages.dropped.loss += 1;
-                world.drops(at, 1, "lost");
+                world.drops(at, 1, DropReason::Lost);
             }
             Fate::Cut => {
                 world.messages.dropped.cut += 1;
-                world.drops(at, 2, CUT);
+                world.drops(at, 2, DropReason::Partition);
                 self.engine().report_unreachable(at, body.quote());
             }
             fate @ (Fate::Spoils(_) | Fate::Undecided) => self.put_aside(at, fate, body),
@@ -330,7 +327,9 @@ impl<P: State> Simulation<'_, P> {
         }
         world.messages.delivered += 1;
         world.digest_address(Tag::Deliver, at, 0);
-        world.trace_message(RowKind::Deliver, at, || format!("{body:?}{}", receiver.waits()));
+        if world.tracer.is_some() {
+            world.trace_delivery(at, &body, receiver.waits());
+        }
         if self.world.faults.triggers.on_messages {
             self.engine().message_delivered(at);
         }
@@ -348,8 +347,10 @@ impl<P: State> Simulation<'_, P> {
         self.world.causes(|causes| causes.heard_itself());
         if node.is_up() && node.incarnation == incarnation {
             self.world.digest(Tag::SelfMessage, u64::from(id.0), body.kind() as u64, 0);
-            self.world
-                .trace(RowKind::SelfMessage, Some(id), || format!("{body:?}{}", node.waits()));
+            if self.world.is_observed {
+                let detail = node.waits().map_or(Detail::Plain, Detail::Queued);
+                self.world.trace_value(RowKind::SelfMessage, id, detail, &body);
+            }
             self.step(id, Input::Message { from: id, body });
         }
     }
@@ -457,10 +458,9 @@ impl<P: State> Simulation<'_, P> {
         };
         self.world.digest(Tag::Sync, u64::from(id.0), writes, 0);
         self.world.causes(|causes| causes.wrote(id, writes));
-        self.world.trace(RowKind::Sync, Some(id), || match writes {
-            1 => "1 write is durable".to_owned(),
-            _ => format!("{writes} writes are durable"),
-        });
+        if self.world.tracer.is_some() {
+            self.world.trace(RowKind::Sync, Some(id), Detail::Synced { writes }, "");
+        }
         if self.nodes[id.index()].paused.is_none() {
             self.release(id);
         }
@@ -497,7 +497,7 @@ impl<P: State> Simulation<'_, P> {
         let formatted = FormattedEvent::<P>(&*self.host, event);
         // Scripts hold their expected output, so theirs must not change.
         let text: &dyn fmt::Debug = if self.world.by_hand { event } else { &formatted };
-        self.world.trace_value(RowKind::Note, id, text);
+        self.world.trace_value(RowKind::Note, id, Detail::Plain, text);
         if let Some(tracer) = &mut self.world.tracer {
             tracer.mark_event(self.notes + 1);
         }
@@ -522,9 +522,8 @@ impl<P: State> Simulation<'_, P> {
         }
         self.world.stands(id, health, standing);
         if self.world.by_hand && !always {
-            self.world.trace(RowKind::Note, Some(id), || {
-                format!("{} in epoch {}", standing.rank, standing.epoch)
-            });
+            let detail = Detail::Status { epoch: standing.epoch };
+            self.world.trace(RowKind::Note, Some(id), detail, standing.rank);
         }
     }
 }

@@ -3,11 +3,12 @@
 mod citations;
 
 use std::collections::BTreeMap;
+use std::fmt::{Debug, Write as _};
 
 use super::causes::Causes;
 use super::network::Address;
 use crate::protocol::NodeId;
-use crate::record::{NewRow, Part, RowKind, Trace, TraceRow};
+use crate::record::{Detail, NewRow, Part, Row, RowKind, Trace, TraceRow, with_names};
 
 /// Collects rows. When they would exceed the limit, what is kept is the stretch around the first
 /// fault (half of the limit) and the end of the run, where a violation stops it (a quarter).
@@ -28,8 +29,10 @@ pub(crate) struct Tracer {
     known: BTreeMap<(u64, usize), u32>,
     /// The same by name, for rows from elsewhere.
     named: BTreeMap<String, u32>,
-    /// The latest row of a node of the kinds that often say the same.
-    latest: BTreeMap<(RowKind, u32), u64>,
+    /// The latest timer row of each node, whose payload the next one often shares.
+    timers: BTreeMap<u32, u64>,
+    /// A reusable buffer for payloads.
+    pub(super) buffer: String,
 }
 
 impl Tracer {
@@ -45,30 +48,40 @@ impl Tracer {
             streams: Vec::new(),
             known: BTreeMap::new(),
             named: BTreeMap::new(),
-            latest: BTreeMap::new(),
+            timers: BTreeMap::new(),
+            buffer: String::new(),
         }
     }
 
     /// Adds a row that is about no message.
-    pub(crate) fn add(&mut self, at_ns: u64, kind: RowKind, node: Option<NodeId>, text: &str) {
+    pub(crate) fn add(
+        &mut self,
+        at_ns: u64,
+        kind: RowKind,
+        node: Option<NodeId>,
+        detail: Detail,
+        payload: &str,
+    ) {
         let id = self.next();
         let cause = self.causes.of(kind, id);
         let node = node.map(|node| node.0);
-        let often = matches!(kind, RowKind::Timer | RowKind::Sync).then_some(node).flatten();
-        let alike = often.and_then(|node| self.latest.insert((kind, node), id));
-        let new = NewRow { at_ns, kind, node, peer: None, message: None, cause };
-        self.push(&new, text, alike);
+        let timer = node.filter(|_| kind == RowKind::Timer);
+        let alike = timer.and_then(|node| self.timers.insert(node, id));
+        let new = NewRow { at_ns, kind, node, peer: None, message: None, cause, detail };
+        self.push(new, payload, alike);
         self.causes.came(kind, id);
     }
 
-    /// Adds a row about a copy of a message; `stream` says what it is called without its count.
+    /// Adds a row about a message, given the names of all nodes and message types. A delivered
+    /// message is formatted only if the row that sent it is gone.
     pub(crate) fn add_message(
         &mut self,
         at_ns: u64,
         kind: RowKind,
         at: Address,
-        text: &str,
-        stream: impl FnOnce() -> String,
+        detail: Detail,
+        body: Option<&dyn Debug>,
+        (names, types): (&[String], &[&str]),
     ) {
         let id = self.next();
         let cause = self.causes.of_message(kind, at, id);
@@ -77,18 +90,38 @@ impl Tracer {
             _ => (at.from(), at.to()),
         };
         let stream = *self.known.entry((at.link, at.kind())).or_insert_with(|| {
-            self.streams.push(stream());
+            let [from, to] = [at.from(), at.to()].map(|node| &names[node.index()]);
+            self.streams.push(format!("{from}->{to} {}", types[at.kind()]));
             u32::try_from(self.streams.len() - 1).expect("few links")
         });
         let message = Some((stream, at.nth()));
         let (node, peer) = (Some(node.0), Some(peer.0));
-        self.push(&NewRow { at_ns, kind, node, peer, message, cause }, text, cause);
+        let new = NewRow { at_ns, kind, node, peer, message, cause, detail };
+        let mut payload = std::mem::take(&mut self.buffer);
+        payload.clear();
+        if let Some(sent) = self.sent(kind, cause) {
+            payload.push_str(sent);
+            self.push(new, &payload, cause);
+        } else {
+            if let Some(body) = body {
+                write!(payload, "{body:?}").expect("writing to a string succeeds");
+            }
+            self.push(new, &with_names(&payload, names), None);
+        }
+        self.buffer = payload;
+    }
+
+    /// For a delivery, the payload of the row that sent the message.
+    fn sent(&self, kind: RowKind, cause: Option<u64>) -> Option<&str> {
+        let cause = cause.filter(|_| kind == RowKind::Deliver)?;
+        self.tail.as_ref().unwrap_or(&self.rows).sent(cause)
     }
 
     /// Adds a row that another tracer made; it keeps its number.
-    pub(crate) fn copy(&mut self, row: &TraceRow) {
+    pub(crate) fn copy(&mut self, row: &Row<'_>) {
         let new = NewRow::of(row, &mut self.named, &mut self.streams);
-        self.push(&new, &new.text_of(row), row.cause);
+        let payload = self.sent(row.kind, row.cause).unwrap_or(row.raw()).to_owned();
+        self.push(new, &payload, row.cause);
     }
 
     /// The number of the next row.
@@ -96,7 +129,7 @@ impl Tracer {
         self.tail.as_ref().unwrap_or(&self.rows).next()
     }
 
-    fn push(&mut self, new: &NewRow, text: &str, alike: Option<u64>) {
+    fn push(&mut self, new: NewRow, text: &str, alike: Option<u64>) {
         if self.tail.is_none() && self.rows.len() == self.limit {
             self.make_room();
         }
@@ -138,7 +171,17 @@ impl Tracer {
 
     /// Takes the rows so far away, for a stage that shows them command by command.
     pub(crate) fn drain(&mut self) -> Vec<TraceRow> {
-        self.rows.drain(&self.streams)
+        self.drain_into(None)
+    }
+
+    /// Like [`Tracer::drain`], but also copies the rows to another tracer.
+    pub(crate) fn drain_into(&mut self, mut other: Option<&mut Tracer>) -> Vec<TraceRow> {
+        let mut rows = Vec::new();
+        self.rows.drain(&self.streams, &mut |row| {
+            other.iter_mut().for_each(|other| other.copy(&row));
+            rows.push(row.to_row());
+        });
+        rows
     }
 
     pub(crate) fn finish(self) -> Trace {
@@ -160,12 +203,11 @@ impl Tracer {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::record::Row;
 
     #[test]
     fn a_short_trace_is_whole() {
         let mut tracer = Tracer::new(100);
-        (0..100).for_each(|at| tracer.add(at, RowKind::Note, None, ""));
+        (0..100).for_each(|at| tracer.add(at, RowKind::Note, None, Detail::Plain, ""));
         let trace = tracer.finish();
         assert_eq!((trace.len(), trace.omitted, trace.window.as_str()), (100, 0, ""));
     }
@@ -175,7 +217,7 @@ mod tests {
         let mut tracer = Tracer::new(100);
         for at in 0..10_000 {
             let kind = if at == 5_000 { RowKind::Fault } else { RowKind::Note };
-            tracer.add(at, kind, None, "");
+            tracer.add(at, kind, None, Detail::Plain, "");
         }
         let trace = tracer.finish();
         assert!(trace.len() <= 100);
@@ -191,7 +233,7 @@ mod tests {
             let mut tracer = Tracer::new(limit);
             for at in 0..1_000 {
                 let kind = if at == fault { RowKind::Fault } else { RowKind::Note };
-                tracer.add(at, kind, None, &at.to_string());
+                tracer.add(at, kind, None, Detail::Plain, &at.to_string());
             }
             let trace = tracer.finish();
             assert!(trace.len() <= limit, "limit {limit}, fault {fault}");

@@ -11,7 +11,7 @@ use super::observed::Recorder;
 use super::{Occasion, Simulation};
 use crate::effects::{Effect, Recorded};
 use crate::protocol::NodeId;
-use crate::record::{FieldChange, RowKind};
+use crate::record::{Detail, RowKind};
 use crate::view::{Sketch, View};
 
 /// See above. Numbers are those of rows.
@@ -94,9 +94,8 @@ impl<P: State> Simulation<'_, P> {
         if let Some(checksum) = &mut self.world.checksum {
             checksum.add(now.text());
         } else if now != before {
-            let changes = now.changes(before);
+            self.world.trace_changes(id, now, before);
             std::mem::swap(now, before);
-            self.world.trace(RowKind::View, Some(id), || FieldChange::pack(&changes));
         }
     }
 
@@ -130,7 +129,7 @@ impl<P: State> Simulation<'_, P> {
         let traced = self.traced.as_mut().expect("it is traced");
         let cause = traced.armed[id.index()].remove(timer).flatten();
         self.world.causes(|causes| causes.tell(cause));
-        self.world.trace_value(RowKind::Timer, id, &format_args!("timer {timer:?} rings"));
+        self.world.trace_value(RowKind::Timer, id, Detail::Timer, &timer);
     }
 
     /// A node that stands still gets an input, which it will take when it goes on.

@@ -39,14 +39,16 @@ fn lockstep<'a>(
     watch: &Watch,
 ) -> Result<Record, Box<Divergence>> {
     first.simulation.world_mut().progress = watch.progress;
-    let mut common = Common::new(watch.trace_rows);
+    first.kept = (watch.trace_rows > 0).then(|| Tracer::new(watch.trace_rows));
+    let mut common = VecDeque::new();
     first.begin();
     second.begin();
     loop {
         if let Some(sides) = difference(&first, &second) {
-            return Err(Box::new(describe(&first, &second, common.last, sides)));
+            return Err(Box::new(describe(&first, &second, common, sides)));
         }
-        common.take(&mut first.rows);
+        common.extend(first.rows.drain(..));
+        common.drain(..common.len().saturating_sub(COMMON_ROWS));
         first.forget();
         second.forget();
         if first.happening.is_none() && first.begun {
@@ -57,35 +59,15 @@ fn lockstep<'a>(
     }
     first.simulation.arrive_at_the_end();
     let mut record = finish(first.simulation, seed, watch);
-    common.take(&mut record.trace.rows().map(|row| row.to_row()).collect());
-    let mut trace = common.tracer.map(Tracer::finish).unwrap_or_default();
+    if let Some(kept) = &mut first.kept {
+        record.trace.rows().for_each(|row| kept.copy(&row));
+    }
+    let mut trace = first.kept.map(Tracer::finish).unwrap_or_default();
     if !trace.is_empty() {
         trace.copy_citations(&record.trace);
     }
     record.trace = trace;
     Ok(record)
-}
-
-/// The rows that both had: the last few for a difference, and what a run that is watched like this
-/// keeps, to be compared with one.
-struct Common {
-    last: VecDeque<TraceRow>,
-    tracer: Option<Tracer>,
-}
-
-impl Common {
-    fn new(trace_rows: usize) -> Common {
-        let tracer = (trace_rows > 0).then(|| Tracer::new(trace_rows));
-        Common { last: VecDeque::new(), tracer }
-    }
-
-    fn take(&mut self, rows: &mut Vec<TraceRow>) {
-        if let Some(tracer) = &mut self.tracer {
-            rows.iter().for_each(|row| tracer.copy(row));
-        }
-        self.last.extend(rows.drain(..));
-        self.last.drain(..self.last.len().saturating_sub(COMMON_ROWS));
-    }
 }
 
 /// One of the two.
@@ -99,6 +81,8 @@ struct Twin<'a> {
     happening: Option<Happening>,
     /// The rows of the latest event.
     rows: Vec<TraceRow>,
+    /// The trace that the watch asks for.
+    kept: Option<Tracer>,
     /// How many changes of standing were compared.
     standings: usize,
 }
@@ -112,6 +96,7 @@ impl<'a> Twin<'a> {
             begun: false,
             happening: None,
             rows: Vec::new(),
+            kept: None,
             standings: 0,
         }
     }
@@ -139,7 +124,8 @@ impl<'a> Twin<'a> {
         if let Err(panic) = result {
             self.simulation.panicked(panic);
         }
-        self.rows = self.simulation.world_mut().tracer.as_mut().expect("twins are traced").drain();
+        let tracer = self.simulation.world_mut().tracer.as_mut().expect("twins are traced");
+        self.rows = tracer.drain_into(self.kept.as_mut());
     }
 
     /// Gets ready for the next event, after what this one did was found to be the same.

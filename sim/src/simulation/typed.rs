@@ -15,7 +15,7 @@ use super::{Event, Flight, Occasion, Simulation, Traced, versions};
 use crate::assessment::Assessment;
 use crate::plan::Plan;
 use crate::protocol::{ConnectionEvent, Kinds as _, Message as _, NodeId, Survivor};
-use crate::record::RowKind;
+use crate::record::{Detail, NodeFault, RowKind};
 use crate::service::Outcome;
 use crate::time::{LocalTime, SimTime, Span};
 
@@ -294,13 +294,12 @@ impl<'a, P: State> Engine<'a> for Simulation<'a, P> {
 
     fn duplicate_parked(&mut self, number: u32) {
         if self.world.transport.is_some() {
-            let text = || "the connection discards the duplicate".to_owned();
-            return self.world.trace(RowKind::Fault, None, text);
+            return self.world.trace(RowKind::Fault, None, Detail::DuplicateDiscarded, "");
         }
         let (_, flight) = &self.parked[self.place_parked(number)];
         let (at, body) = (flight.at, flight.body().clone());
         self.world.messages.duplicated += 1;
-        self.world.trace_message(RowKind::Duplicate, at, || "gets a second copy".to_owned());
+        self.world.trace_message(RowKind::Duplicate, at, Detail::Duplicate);
         self.send_copy(at.copied(), Drawn::default(), body);
     }
 
@@ -387,10 +386,7 @@ impl<P: State> Simulation<'_, P> {
         if unread > 0 {
             self.world.digest(Tag::Damage, u64::from(id.0), 4, unread);
             self.world.count("records_misread", unread);
-            self.world.trace(RowKind::Fault, Some(id), || match unread {
-                1 => "can not read 1 record of its disk".to_owned(),
-                _ => format!("can not read {unread} records of its disk"),
-            });
+            self.world.trace_fault(id, NodeFault::ReadError(unread), "");
         }
     }
 

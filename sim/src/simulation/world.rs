@@ -1,7 +1,6 @@
 //! The part of a run that does not depend on the protocol's types: time, the network, the digest,
 //! the books, and what is reported.
 
-use std::borrow::Cow;
 use std::fmt::{Debug, Write as _};
 use std::sync::Arc;
 
@@ -24,10 +23,12 @@ use crate::plan::{Plan, Watch};
 use crate::protocol::{NodeId, Probe, Standing};
 use crate::random::{Keyed, Seed};
 use crate::record::{
-    FaultBand, Health, MessageCounts, RowKind, StandingChange, Strike, Violation, ViolationKind,
+    Detail, DropReason, FaultBand, Health, MessageCounts, NodeFault, RowKind, StandingChange,
+    Strike, Violation, ViolationKind, Wait, with_names,
 };
 use crate::time::SimTime;
 use crate::uses::Uses;
+use crate::view::Sketch;
 
 /// The digest's word for each thing that happens. The numbers are part of every recorded run.
 #[derive(Clone, Copy, Debug)]
@@ -194,12 +195,9 @@ impl World {
 
     /// A copy dies; `why` is its number in the digest.
     #[cold]
-    pub(crate) fn drops(&mut self, at: Address, why: u64, text: &str) {
+    pub(crate) fn drops(&mut self, at: Address, why: u64, reason: DropReason) {
         self.digest_address(Tag::Drop, at, why);
-        self.trace_message(RowKind::Drop, at, || match at.is_copy() {
-            false => text.to_owned(),
-            true => format!("the copy: {text}"),
-        });
+        self.trace_message(RowKind::Drop, at, Detail::Drop { reason, is_duplicate: at.is_copy() });
     }
 
     /// Tells how far the run is.
@@ -225,7 +223,7 @@ impl World {
 
     /// A text with names in the place of node numbers.
     pub(crate) fn named(&self, text: &str) -> String {
-        with_names(text, |node| self.laws.names.get(node).map(String::as_str)).into_owned()
+        with_names(text, &self.laws.names).into_owned()
     }
 
     /// `n1->n2 AppendEntries#3`.
@@ -234,48 +232,73 @@ impl World {
         format!("{from}->{to} {}#{}", self.words.messages[at.kind()], at.nth())
     }
 
-    /// Adds a row to the trace. The text is made only when someone keeps it, and out of the way of
-    /// those who do not.
-    #[inline(always)]
+    /// Adds a row to the trace, if there is one.
+    #[cold]
+    #[inline(never)]
     pub(crate) fn trace(
         &mut self,
         kind: RowKind,
         node: Option<NodeId>,
-        text: impl FnOnce() -> String,
+        detail: Detail,
+        payload: &str,
     ) {
-        if self.is_observed {
-            self.keep(kind, node, &told(text));
+        if let Some(tracer) = &mut self.tracer {
+            tracer.add(self.now.0, kind, node, detail, &with_names(payload, &self.laws.names));
+        } else if let Some(checksum) = &mut self.checksum {
+            // The digest covers the details.
+            checksum.add(payload);
         }
     }
 
-    /// Adds a row about a message.
-    #[inline(always)]
-    pub(crate) fn trace_message(
-        &mut self,
-        kind: RowKind,
-        at: Address,
-        text: impl FnOnce() -> String,
-    ) {
-        if self.tracer.is_some() {
-            self.keep_message(kind, at, &told(text));
-        }
+    pub(crate) fn trace_fault(&mut self, node: NodeId, fault: NodeFault, payload: &str) {
+        self.trace(RowKind::Fault, Some(node), Detail::NodeFault(fault), payload);
     }
 
-    /// Like [`World::trace`], but a checksum needs no string of its own.
-    #[inline(always)]
-    pub(crate) fn trace_value(&mut self, kind: RowKind, node: NodeId, value: &dyn Debug) {
-        if self.is_observed {
-            self.keep_value(kind, node, value);
-        }
-    }
-
+    /// Adds a row whose payload is a value of the protocol. Callers check `is_observed` first.
     #[cold]
     #[inline(never)]
-    fn keep_value(&mut self, kind: RowKind, node: NodeId, value: &dyn Debug) {
+    pub(crate) fn trace_value(
+        &mut self,
+        kind: RowKind,
+        node: NodeId,
+        detail: Detail,
+        value: &dyn Debug,
+    ) {
         match &mut self.checksum {
             Some(checksum) => checksum.add_debug(value),
-            None => self.keep(kind, Some(node), &format!("{value:?}")),
+            None => self.trace_with(kind, node, detail, |payload| {
+                write!(payload, "{value:?}").expect("writing to a string succeeds");
+            }),
         }
+    }
+
+    /// Adds a row with the fields of a node that changed.
+    pub(crate) fn trace_changes(&mut self, node: NodeId, now: &Sketch, before: &Sketch) {
+        self.trace_with(RowKind::View, node, Detail::Plain, |payload| {
+            now.pack_changes(before, payload)
+        });
+    }
+
+    fn trace_with(
+        &mut self,
+        kind: RowKind,
+        node: NodeId,
+        detail: Detail,
+        write: impl FnOnce(&mut String),
+    ) {
+        let Some(tracer) = &mut self.tracer else { return };
+        let mut payload = std::mem::take(&mut tracer.buffer);
+        payload.clear();
+        write(&mut payload);
+        tracer.add(self.now.0, kind, Some(node), detail, &with_names(&payload, &self.laws.names));
+        tracer.buffer = payload;
+    }
+
+    /// Adds a row about a message, without its contents.
+    #[cold]
+    #[inline(never)]
+    pub(crate) fn trace_message(&mut self, kind: RowKind, at: Address, detail: Detail) {
+        self.keep_message(kind, at, detail, None);
     }
 
     /// Adds the row of a sent message. A checksum needs no later row of it: the digest covers those.
@@ -291,31 +314,33 @@ impl World {
     fn keep_send(&mut self, at: Address, body: &dyn Debug) {
         match &mut self.checksum {
             Some(checksum) => checksum.add_debug(body),
-            None => self.keep_message(RowKind::Send, at, &format!("{body:?}")),
+            None => self.keep_message(RowKind::Send, at, Detail::Plain, Some(body)),
         }
     }
 
+    /// Adds the row of a delivered message. Callers check for a tracer first.
     #[cold]
     #[inline(never)]
-    fn keep(&mut self, kind: RowKind, node: Option<NodeId>, text: &str) {
-        if let Some(checksum) = &mut self.checksum {
-            return checksum.add(text);
-        }
-        let text = with_names(text, |node| self.laws.names.get(node).map(String::as_str));
-        let tracer = self.tracer.as_mut().expect("only what is traced is kept");
-        tracer.add(self.now.0, kind, node, &text);
+    pub(crate) fn trace_delivery(&mut self, at: Address, body: &dyn Debug, wait: Option<Wait>) {
+        self.keep_message(
+            RowKind::Deliver,
+            at,
+            wait.map_or(Detail::Plain, Detail::Queued),
+            Some(body),
+        );
     }
 
-    #[cold]
-    #[inline(never)]
-    fn keep_message(&mut self, kind: RowKind, at: Address, text: &str) {
-        let text = with_names(text, |node| self.laws.names.get(node).map(String::as_str));
-        let (names, kinds) = (&self.laws.names, self.words.messages);
-        let tracer = self.tracer.as_mut().expect("only what is traced is kept");
-        tracer.add_message(self.now.0, kind, at, &text, || {
-            let [from, to] = [at.from(), at.to()].map(|node| &names[node.index()]);
-            format!("{from}->{to} {}", kinds[at.kind()])
-        });
+    fn keep_message(
+        &mut self,
+        kind: RowKind,
+        at: Address,
+        detail: Detail,
+        body: Option<&dyn Debug>,
+    ) {
+        if let Some(tracer) = &mut self.tracer {
+            let names = (&self.laws.names[..], self.words.messages);
+            tracer.add_message(self.now.0, kind, at, detail, body, names);
+        }
     }
 
     /// Writes into the books about what leads to what, where the run is traced.
@@ -334,11 +359,8 @@ impl World {
         message: String,
         citation: &str,
     ) {
-        self.trace(RowKind::Violation, nodes.first().copied(), || {
-            let mut text = String::new();
-            write!(text, "{property} is violated: {message}").expect("a string takes text");
-            text
-        });
+        let detail = Detail::Violation { property: property.to_owned() };
+        self.trace(RowKind::Violation, nodes.first().copied(), detail, &message);
         self.violations.push(Violation {
             property: property.to_owned(),
             kind,
@@ -361,47 +383,5 @@ impl World {
             rank: standing.rank.to_owned(),
             epoch: standing.epoch,
         });
-    }
-}
-
-/// Makes a text, out of the way of those who need none. Only this much is compiled for each text.
-#[cold]
-#[inline(never)]
-fn told(text: impl FnOnce() -> String) -> String {
-    text()
-}
-
-/// Puts names in the place of node numbers, which texts write as `derive(Debug)` does: `NodeId(3)`.
-fn with_names<'a, 't>(text: &'t str, name: impl Fn(usize) -> Option<&'a str>) -> Cow<'t, str> {
-    const NUMBER: &str = "NodeId(";
-    if !text.contains(NUMBER) {
-        return Cow::Borrowed(text);
-    }
-    let mut parts = text.split(NUMBER);
-    let mut named = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        let node = part.split_once(')').and_then(|(number, rest)| {
-            let name = name(number.parse().ok()?)?;
-            Some((name, rest))
-        });
-        let (name, rest) = node.unwrap_or((NUMBER, part));
-        named.push_str(name);
-        named.push_str(rest);
-    }
-    Cow::Owned(named)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn texts_name_the_nodes_that_exist() {
-        let name = |node: usize| ["n1", "client1"].get(node).copied();
-        let named = |text| with_names(text, name);
-        assert_eq!(named("vote for NodeId(0)"), "vote for n1");
-        assert_eq!(named("{NodeId(1): 3, NodeId(0)}"), "{client1: 3, n1}");
-        assert_eq!(named("NodeId(2) NodeId(x) NodeId("), "NodeId(2) NodeId(x) NodeId(");
-        assert_eq!(named("nobody"), "nobody");
     }
 }

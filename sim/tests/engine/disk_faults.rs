@@ -43,7 +43,7 @@ fn a_stalled_sync_ends_with_the_stall() {
     assert_eq!(said(&record, 0), [(65, 1), (75, 2), (75, 3)], "the rest goes with the next sync");
     let rows = record.trace.rows().filter(|row| row.kind == RowKind::Fault);
     let told: Vec<String> = rows.map(|row| line(&row)).collect();
-    assert_eq!(told, ["5 disks stall: n1", "65 disks go on: n1"]);
+    assert_eq!(told, ["5 disk stall: n1", "65 disk stall ends: n1"]);
     assert_eq!(
         (record.faults[0].kind.as_str(), record.faults[0].to_ns),
         ("disk-stall", Some(65 * MS))

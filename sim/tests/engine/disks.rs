@@ -70,8 +70,8 @@ fn a_crash_loses_the_unsynced_tail_and_what_waited_for_it() {
     assert_eq!(disks, expected);
     let told = story(&record, 0, RowKind::Boot);
     assert_eq!(told[0], "0 boots");
-    assert_eq!(told[1], "20 boots again, with 2 records on disk");
-    assert_eq!(told[3], "91 boots again, with 1 record on disk");
+    assert_eq!(told[1], "20 restarts with 2 records on disk");
+    assert_eq!(told[3], "91 restarts with 1 record on disk");
     let crashes = story(&record, 0, RowKind::Fault);
     assert_eq!(crashes[0], "15 crashes, losing 1 write that was not durable");
 }
@@ -127,8 +127,8 @@ fn a_full_disk_refuses_a_sync_and_its_node_may_end_itself() {
     // The second sync would need room for three; the third record dies with the second.
     assert_eq!(said(&record, 0), [(10, 1), (25, 9)], "what else the step does still happens");
     assert_eq!(notes(&record, 0)[3..], ["25 Failed { lost: 3 }", "25 Said(9)"]);
-    assert_eq!(story(&record, 0, RowKind::Sync)[1], "25 refuses 3 writes, which are lost");
-    assert_eq!(story(&record, 0, RowKind::Fault), ["25 ends itself: told to end"]);
+    assert_eq!(story(&record, 0, RowKind::Sync)[1], "25 fails to sync 3 writes, which are lost");
+    assert_eq!(story(&record, 0, RowKind::Fault), ["25 exits: told to end"]);
     let last = record.standings.last().unwrap();
     assert_eq!((last.at_ns, last.health), (25 * MS, Health::Down));
     let metric = |name: &str| record.head.metrics[name];
@@ -178,7 +178,7 @@ fn a_process_may_end_itself_at_its_start() {
     plan.supervisor.restart_after = Some(Span::millis(400));
     let record = run(&plan);
     let told = story(&record, 0, RowKind::Fault);
-    let end = "ends itself: told to end, losing 1 write that was not durable";
+    let end = "exits: told to end, losing 1 write that was not durable";
     assert_eq!(told, [0, 400, 800].map(|at| format!("{at} {end}")));
     assert_eq!(deliveries(&record).len(), 3);
 }
@@ -207,8 +207,7 @@ fn a_crash_in_the_middle_of_a_sync_leaves_some_of_it() {
 
     let torn = crash(0.0, 1.0);
     assert!(notes(&torn, 0).contains(&"21 Found { torn: 1, damaged: 0 }".to_owned()));
-    let told =
-        "20 crashes, losing 2 writes that were not durable; the first lost one is half-written";
+    let told = "20 crashes, losing 2 writes that were not durable; the first lost one is torn";
     assert_eq!(story(&torn, 0, RowKind::Fault)[0], told);
     let metric = |name: &str| (all.head.metrics[name], torn.head.metrics[name]);
     assert_eq!((metric("writes_survived"), metric("writes_torn")), ((2, 0), (0, 1)));

@@ -397,7 +397,7 @@ fn a_swizzle_clogs_node_by_node() {
             let rows = rows.filter(|row| row.kind == RowKind::Fault && row.text() == text);
             rows.map(|row| (row.at_ns, row.node)).collect::<Vec<_>>()
         };
-        let (begun, ended) = (of("is clogged"), of("is clogged no more"));
+        let (begun, ended) = (of("is clogged"), of("is unclogged"));
         assert_eq!((begun.len(), ended.len()), (3, 3));
         assert!(begun.iter().all(|(at, _)| (100 * MS..150 * MS).contains(at)), "{begun:?}");
         assert!(ended.iter().all(|(at, _)| (150 * MS..200 * MS).contains(at)), "{ended:?}");

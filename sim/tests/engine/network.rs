@@ -288,7 +288,7 @@ fn loss_and_latency_windows_hold_while_they_last() {
         .filter(|row| row.kind == RowKind::Fault)
         .map(|row| row.text().into_owned())
         .collect();
-    assert_eq!(rows[0], "the network changes: loss 100 %");
-    assert_eq!(rows[2], "the network is as before: no more loss 100 %");
+    assert_eq!(rows[0], "message loss: 100 %");
+    assert_eq!(rows[2], "message loss ends: 100 %");
     assert_eq!(rows.len(), 8);
 }

@@ -474,8 +474,8 @@ fn check_trace(plan: &Plan, record: &Record) -> Result<(), TestCaseError> {
         let Some(node) = row.node.map(|node| node as usize) else { continue };
         match (row.kind, &*row.text()) {
             (RowKind::Boot, _) => runs[node] = true,
-            (RowKind::Fault, "goes on") => runs[node] = true,
-            (RowKind::Fault, text) if text.starts_with("crashes") || text == "stands still" => {
+            (RowKind::Fault, "resumes") => runs[node] = true,
+            (RowKind::Fault, text) if text.starts_with("crashes") || text == "is paused" => {
                 runs[node] = false;
             }
             (RowKind::Send | RowKind::Timer | RowKind::Note, _) => {

@@ -113,20 +113,20 @@ const SCENE: &str = "
     > call client1 put k4
     client1 call 0: Put(4, 1)
       client1 * Called { call: 0, clock: 1500000000 }
-      client1 call 0 ends: 7
+      client1 call 0 returns 7
     > crash n3
     n3 crashes
     > deliver all
     n1->n3 Ping#1 never arrives: the receiver is down
     > restart n3
-    n3 boots again, with 0 records on disk
+    n3 restarts with 0 records on disk
       n3 * Booted { clock: 1500000000, incarnation: 1, disk: [] }
     > crash n1
     n1 crashes
     > show n1
     n1 is down
     > restart n1
-    n1 boots again, with 1 record on disk
+    n1 restarts with 1 record on disk
       n1 * Booted { clock: 1500000000, incarnation: 1, disk: [1] }
     > cut n1 n3 -> n2
     the network is cut: n1 n3 -> n2
@@ -333,7 +333,7 @@ fn disks_fail_rot_and_are_wiped_by_hand() {
         n1 crashes
         > quietly restart n1
         > crash n1
-        n1 crashes, losing 1 write that was not durable; the first lost one is half-written
+        n1 crashes, losing 1 write that was not durable; the first lost one is torn
         > disk n1
         n1 durable: 1
         n1 durable: Torn
@@ -342,14 +342,14 @@ fn disks_fail_rot_and_are_wiped_by_hand() {
         > rot n1 1
         n1 has bit rot: 1 record on its disk is unreadable
         > restart n1
-        n1 boots again, with 2 records on disk
+        n1 restarts with 2 records on disk
           n1 * Booted { clock: 0, incarnation: 3, disk: [] }
           n1 * Found { torn: 1, damaged: 1 }
         > quietly crash n1
         > wipe n1
         n1 has its disk wiped, with 3 records
         > restart n1
-        n1 boots again, with 0 records on disk
+        n1 restarts with 0 records on disk
           n1 * Booted { clock: 0, incarnation: 4, disk: [] }
         ",
     );
@@ -377,7 +377,7 @@ fn a_panic_on_the_stage_is_a_violation_and_a_crash() {
         > show n2
         n2 is down
         > restart n2
-        n2 boots again, with 0 records on disk
+        n2 restarts with 0 records on disk
           n2 * Booted { clock: 0, incarnation: 1, disk: [] }
         ",
     );

@@ -112,8 +112,8 @@ fn calls_to_a_client_that_is_down_fail_and_open_ones_end_unknown() {
     // 100, 200, 300 are open at the crash; 400 to 800 find nobody; 900 waits for ever.
     assert_eq!(operations(&record), (9, 0, 5, 4));
     let replies = story(&record, 0, RowKind::Reply);
-    assert_eq!(replies[0], "350 call 0 ends, and nobody knows how");
-    assert_eq!(replies[3], "400 call 3 failed, without effect");
+    assert_eq!(replies[0], "350 call 0 has an unknown outcome");
+    assert_eq!(replies[3], "400 call 3 failed with no effect");
     assert_eq!(replies.len(), 8);
     assert_eq!(record.head.metrics["unavailable_ns"], 900 * MS as i64);
 }
@@ -134,7 +134,7 @@ fn every_call_is_ended_once() {
     plan.workload = Some(every(400));
     let record = run(&plan);
     assert_eq!(operations(&record), (2, 2, 0, 0));
-    assert_eq!(story(&record, 1, RowKind::Reply), ["400 call 0 ends: 7", "800 call 1 ends: 7"]);
+    assert_eq!(story(&record, 1, RowKind::Reply), ["400 call 0 returns 7", "800 call 1 returns 7"]);
 }
 
 #[test]
@@ -150,7 +150,10 @@ fn failures_and_unknown_ends_are_told_apart() {
 fn a_synced_reply_waits_for_the_disk() {
     let mut plan = puppets_and_clients(0, 1, &[(0, On::Call, &[Do::Append(1), Do::ReplySynced])]);
     plan.workload = Some(every(400));
-    assert_eq!(story(&run(&plan), 0, RowKind::Reply), ["410 call 0 ends: 7", "810 call 1 ends: 7"]);
+    assert_eq!(
+        story(&run(&plan), 0, RowKind::Reply),
+        ["410 call 0 returns 7", "810 call 1 returns 7"]
+    );
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use rehearsal_reports::trace::{Columns, sentence};
 use rehearsal_scenarios::nearest;
-use rehearsal_sim::record::{Health, Record, Row, RowKind};
+use rehearsal_sim::record::{Health, Record, Row, RowKind, readable};
 use rehearsal_sim::time::{SimTime, Span};
 
 use crate::cli::print::{BOLD, CYAN, DIM, GREEN, PLAIN, RED, YELLOW};
@@ -135,7 +135,7 @@ impl<'a> Player<'a> {
     fn has(&self, row: &Row<'_>, words: &[String]) -> bool {
         let node = row.node.and_then(|node| self.record.nodes.get(node as usize));
         let node = node.map_or("", |node| node.name.as_str());
-        let all = format!("{node} {} {} {}", row.kind.name(), row.address(), row.text());
+        let all = format!("{node} {} {} {}", row.kind.name(), row.address(), row.display());
         let all = all.to_lowercase();
         words.iter().all(|word| all.contains(word.as_str()))
     }
@@ -265,7 +265,7 @@ impl<'a> Player<'a> {
             }
             for change in row.changes() {
                 match change.to {
-                    Some(to) => fields.insert(change.field, to),
+                    Some(to) => fields.insert(change.field, readable(&to).into_owned()),
                     None => fields.remove(&change.field),
                 };
             }

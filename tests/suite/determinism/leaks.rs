@@ -50,7 +50,7 @@ fn twins_see_what_differs_within_a_process() {
             "{parted:?}"
         );
         assert_eq!(parted.common.len(), 10, "{leak}: the last rows of both");
-        assert_eq!(parted.common[9].text, "timer Next rings", "{leak}: the same event, before it");
+        assert_eq!(parted.common[9].text, "timer Next fires", "{leak}: the same event, before it");
         assert_eq!(parted.at_ns, first.at_ns);
     }
 }

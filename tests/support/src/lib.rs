@@ -15,3 +15,17 @@ pub fn path_or_skip(variable: &str) -> Option<PathBuf> {
     }
     path
 }
+
+/// The first piece of Rust's debug notation in a text, if there is any.
+pub fn debug_notation(text: &str) -> Option<&'static str> {
+    let is_struct = |(at, _): (usize, &str)| {
+        let name = text[..at].rsplit(|c: char| !c.is_alphanumeric()).next();
+        name.is_some_and(|name| name.starts_with(char::is_uppercase))
+    };
+    let has_none = || text.split(|c: char| !c.is_alphanumeric()).any(|word| word == "None");
+    ["Some(", "Ok(", "Err(", "LocalTime(", "SimTime(", "Span(", "NodeId(", "CallId("]
+        .into_iter()
+        .find(|notation| text.contains(notation))
+        .or_else(|| has_none().then_some("None"))
+        .or_else(|| text.match_indices(" { ").any(is_struct).then_some("a struct's braces"))
+}

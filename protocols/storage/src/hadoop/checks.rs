@@ -4,6 +4,7 @@ use rehearsal_sim::authoring::{Checked, Checks, ClusterState, EventRef};
 use rehearsal_sim::holds;
 use rehearsal_sim::invariant;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::record::readable;
 use rehearsal_sim::sorted::SortedMap;
 
 use super::hdfs::namespace::Edit;
@@ -40,8 +41,14 @@ fn edit_logs_agree(log: &mut Vec<(Edit, EventRef)>, note: &Note<'_>, _: &Cluster
         log.push((edit.clone(), note.reference()));
     }
     let (node, (first, event)) = (note.node, &log[*txid]);
-    holds!(first == edit, "{node:?} committed {edit:?} as transaction {txid}, which was {first:?}")
-        .citing([*event])
+    let shown = |edit: &Edit| readable(&format!("{edit:?}")).into_owned();
+    holds!(
+        first == edit,
+        "{node:?} committed {} as transaction {txid}, which was {}",
+        shown(edit),
+        shown(first)
+    )
+    .citing([*event])
 }
 
 /// One block for each file, according to the committed edits.

@@ -80,8 +80,8 @@ impl<'a> Slice<'a, '_> {
     }
 
     pub(super) fn reply_to(&self, call: &Row<'_>) -> Option<Row<'a>> {
-        let prefix = format!("{} ", call.text().split_once(':')?.0);
-        self.of_kind(RowKind::Reply).find(|row| row.text().starts_with(&prefix))
+        let id = call.call()?;
+        self.of_kind(RowKind::Reply).find(|row| row.call() == Some(id))
     }
 }
 

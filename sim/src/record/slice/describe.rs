@@ -1,14 +1,15 @@
 //! Describes the rows of a causal chain in words.
 
 use super::{Record, Row, RowKind, is_about_connection};
+use crate::record::{CallOutcome, Detail, readable};
 
 impl Record {
     /// The name of a row's node and what the node does, such as `n1` and `receives Vote#1 from n2`.
     /// The name is empty for a row without a node.
     pub fn describe(&self, row: &Row<'_>) -> (&str, String) {
-        let (text, address, peer) = (row.text(), row.address(), self.node_name(row.peer));
+        let (text, address, peer) = (row.display(), row.address(), self.node_name(row.peer));
         let message = address.split_once(' ').map_or("a message", |(_, message)| message);
-        let action = match (row.kind, &*text) {
+        let action = match (row.kind, row.detail()) {
             (RowKind::Send, _) => {
                 let kind = message.split('#').next().unwrap_or_default();
                 let fields = text.strip_prefix(kind).and_then(|rest| rest.strip_prefix(' '));
@@ -22,20 +23,15 @@ impl Record {
             (RowKind::Note, _) if is_about_connection(row) => text.into_owned(),
             (RowKind::Note, _) => format!("emits {text}"),
             (RowKind::View, _) => format!("changes {text}"),
-            (RowKind::Sync, _) if text.starts_with("refuses") => {
-                format!("fails to sync: the disk {text}")
-            }
-            (RowKind::Sync, _) => format!("syncs: {text}"),
+            (RowKind::Sync, Detail::Synced { .. }) => format!("syncs: {text}"),
             (RowKind::Call, _) => format!("starts {text}"),
-            (RowKind::Reply, _) => {
-                let outcome = text.replacen(" ends, and nobody knows how", ": outcome unknown", 1);
-                format!("ends {}", outcome.replacen(" ends:", ":", 1))
-            }
-            (RowKind::Timer, _) => format!("fires {}", text.trim_end_matches(" rings")),
-            (RowKind::Boot, _) => text.replacen("boots again", "restarts", 1),
-            (RowKind::Fault, "stands still") => "is paused".to_owned(),
-            (RowKind::Fault, "goes on") => "resumes".to_owned(),
-            (RowKind::Fault | RowKind::Violation, _) => text.into_owned(),
+            (RowKind::Reply, Detail::Reply { id, outcome }) => match outcome {
+                CallOutcome::Ok => format!("ends call {id}: {}", readable(row.payload())),
+                CallOutcome::Failed => format!("ends call {id}: failed with no effect"),
+                CallOutcome::Unknown => format!("ends call {id}: outcome unknown"),
+            },
+            (RowKind::Timer, Detail::Timer) => format!("fires timer {}", readable(row.payload())),
+            _ => text.into_owned(),
         };
         (self.node_name(row.node), action)
     }

@@ -2,20 +2,16 @@
 
 use rehearsal_core::sorted::{SortedMap, SortedSet};
 
-use super::terms::tokens;
-use super::{Row, RowKind, Slice, is_about_connection};
-
-/// A word in the text of a fault, and a word in the text of the drops that it causes.
-const DROP_REASONS: [(&str, &str); 4] =
-    [("cut", "cut"), ("loss", "lost"), ("burst", "lost"), ("corrupt", "corrupt")];
+use super::{Row, RowKind, Slice};
+use crate::record::{ConnectionChange, Detail, DropReason, FaultType, NodeFault, UnsyncedWrites};
 
 impl Row<'_> {
     /// Whether the row is the start or end of a fault that had a target, or a restart.
     pub fn is_fault(&self) -> bool {
-        match self.kind {
-            RowKind::Fault => self.text() != "a fault finds nobody to hit",
-            RowKind::Boot => self.text().starts_with("boots again"),
-            _ => false,
+        match self.detail() {
+            Detail::Restart { .. } => true,
+            Detail::NoTarget => false,
+            _ => self.kind == RowKind::Fault,
         }
     }
 }
@@ -77,7 +73,8 @@ impl<'a> Slice<'a, '_> {
         let is_own = |row: &&Row<'a>| row.node == Some(node);
         let own: Vec<_> = faults.iter().filter(is_own).copied().collect();
         let ends = |row: &Row<'_>| {
-            row.kind == RowKind::Boot || ["goes on", "is clogged no more"].contains(&&*row.text())
+            row.kind == RowKind::Boot
+                || matches!(row.detail(), Detail::NodeFault(NodeFault::Resume | NodeFault::Unclog))
         };
         let outages: Vec<_> = own.split_inclusive(ends).collect();
         let last_step = |outage: &[Row<'_>]| {
@@ -109,44 +106,55 @@ impl<'a> Slice<'a, '_> {
         found
     }
 
-    /// The row with its receiver, if it is a dropped message or a dropped packet of a connection.
-    fn as_drop(&self, mut row: Row<'a>) -> Option<Row<'a>> {
-        let text = row.text();
-        if is_about_connection(&row) && text.contains(" dropped ") {
-            let peer = text.rsplit_once("(peer ")?.1.split_once(')')?.0;
-            row.peer = self.record.nodes.iter().position(|node| node.name == peer)?.try_into().ok();
-            return Some(row);
+    /// For a dropped message or packet, the row with its receiver, and the reason.
+    fn as_drop(&self, row: Row<'a>) -> Option<(Row<'a>, DropReason)> {
+        match row.detail() {
+            Detail::Drop { reason, .. } => Some((row, *reason)),
+            Detail::Connection { peer, change: ConnectionChange::Dropped(reason), .. } => {
+                let mut row = row;
+                row.peer =
+                    self.record.nodes.iter().position(|node| node.name == *peer)?.try_into().ok();
+                Some((row, *reason))
+            }
+            _ => None,
         }
-        (row.kind == RowKind::Drop).then_some(row)
     }
 
     /// The effect of the fault that lasts from `start` to the row `end`.
     fn effect(&self, start: &Row<'a>, end: u64, lost: &[Row<'a>]) -> Option<Effect<'a>> {
-        let text = start.text();
-        let has = |word: &str| tokens(&text).any(|token| token == word);
+        let Detail::FaultBegins(fault) = start.detail() else { return None };
+        let has = |name: &str| fault.targets.iter().any(|target| target == name);
         let is_global = self.record.nodes.iter().all(|node| !has(&node.name));
         let is_target = |node| is_global || has(self.record.node_name(node));
         let since = Some(start.id.max(*self.rows.keys().next()?)).filter(|since| *since < end)?;
         let steps = self.rows.range(since..end).map(|(_, row)| *row);
         let mut steps = steps.filter(|row| is_target(row.node));
-        let Some((_, reason)) = DROP_REASONS.into_iter().find(|(word, _)| has(word)) else {
-            let step = steps.find(|row| match row.kind {
-                kind if has("duplicate") => kind == RowKind::Duplicate,
-                kind if has("network") => kind == RowKind::Send,
-                kind if has("disks") => kind == RowKind::Sync,
+        let reasons = drop_reasons(fault.kind);
+        if reasons.is_empty() {
+            use FaultType::{
+                Bandwidth, Clog, DiskFull, DiskSlow, DiskStall, Latency, ReadErrors, Swizzle,
+                WriteErrors,
+            };
+            let step = steps.find(|row| match fault.kind {
+                FaultType::Duplication => row.kind == RowKind::Duplicate,
+                Latency | Bandwidth | Clog | Swizzle => row.kind == RowKind::Send,
+                DiskStall | DiskSlow | DiskFull | WriteErrors | ReadErrors => {
+                    row.kind == RowKind::Sync
+                }
                 // The crashes of a crash loop have rows of their own.
-                _ => self.is_key(row.node) && !has("crashes"),
+                FaultType::CrashLoop => false,
+                _ => self.is_key(row.node),
             });
             let hits_key_node = self.key_nodes.iter().any(|node| is_target(Some(*node)));
-            let damages = has("disks") && has("write") && hits_key_node;
+            let damages = fault.kind == WriteErrors && hits_key_node;
             return step
                 .map(Effect::DuringStep)
                 .or(damages.then_some(Effect::BetweenSteps(*start)));
-        };
-        let mut drops =
-            self.between(since, end).filter_map(|row| self.as_drop(row)).filter(|row| {
-                row.text().contains(reason) && is_target(row.node) && is_target(row.peer)
-            });
+        }
+        let drops = self.between(since, end).filter_map(|row| self.as_drop(row));
+        let mut drops = drops
+            .filter_map(|(row, reason)| reasons.contains(&reason).then_some(row))
+            .filter(|row| is_target(row.node) && is_target(row.peer));
         if is_global {
             drops
                 .find(|row| lost.contains(row) || self.rows.contains_key(&row.id))
@@ -162,8 +170,21 @@ impl<'a> Slice<'a, '_> {
     }
 }
 
+/// The reasons with which a fault drops messages.
+fn drop_reasons(fault: FaultType) -> &'static [DropReason] {
+    match fault {
+        FaultType::Partition => &[DropReason::Partition, DropReason::Severed, DropReason::LinkCut],
+        FaultType::Loss | FaultType::BurstLoss => &[DropReason::Lost],
+        FaultType::Corruption => &[DropReason::Corrupt],
+        _ => &[],
+    }
+}
+
 fn loses_data(row: &Row<'_>) -> bool {
-    let is_about_data =
-        |word: &str| ["write", "record", "disk"].contains(&word.trim_end_matches('s'));
-    row.kind == RowKind::Fault && tokens(&row.text()).any(is_about_data)
+    use NodeFault::{BitRot, Crash, Exit, MisdirectedWrite, ReadError, Wipe};
+    match row.detail() {
+        Detail::NodeFault(Crash(writes) | Exit(writes)) => *writes != UnsyncedWrites::default(),
+        Detail::NodeFault(BitRot(_) | Wipe(_) | MisdirectedWrite | ReadError(_)) => true,
+        _ => false,
+    }
 }

@@ -2,19 +2,23 @@
 
 use rehearsal_core::sorted::SortedSet;
 
-use super::terms::tokens;
 use super::{Row, RowKind, Slice, ViolationKind};
+use crate::record::{CallOutcome, Detail};
 
 impl<'a> Slice<'a, '_> {
     /// The last success, the first call after it, and the oldest pending call with the next failed
     /// write of its node. A fault on any node may explain a stall.
     pub(super) fn add_stall(&mut self) {
-        let reply = self.of_kind(RowKind::Reply).rfind(|row| row.text().contains(" ends: "));
+        let reply = self
+            .of_kind(RowKind::Reply)
+            .rfind(|row| matches!(row.detail(), Detail::Reply { outcome: CallOutcome::Ok, .. }));
         let call = self.of_kind(RowKind::Call).find(|row| reply.is_none_or(|it| it.id < row.id));
         let pending = self.oldest_pending_call();
         let failed_write = pending.and_then(|call| {
             self.of_kind(RowKind::Sync).find(|row| {
-                row.id > call.id && row.node == call.node && row.text().starts_with("refuses")
+                row.id > call.id
+                    && row.node == call.node
+                    && matches!(row.detail(), Detail::SyncFailed { .. })
             })
         });
         self.add([reply, call, pending, failed_write].into_iter().flatten());
@@ -44,7 +48,7 @@ impl<'a> Slice<'a, '_> {
         if !self.shows_pending_call() {
             return None;
         }
-        let number = |row: Row<'_>| tokens(&row.text()).nth(1).map(str::to_owned);
+        let number = |row: Row<'_>| row.call();
         let completed: SortedSet<_> = self.of_kind(RowKind::Reply).map(number).collect();
         self.of_kind(RowKind::Call).find(|row| !completed.contains(&number(*row)))
     }

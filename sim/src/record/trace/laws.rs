@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Row, RowKind, Trace};
+use super::{Detail, Row, RowKind, Trace};
 use crate::record::MessageCounts;
 
 impl Trace {
@@ -63,7 +63,7 @@ fn needs_cause(kind: RowKind) -> bool {
 }
 
 pub(crate) fn is_about_connection(row: &Row<'_>) -> bool {
-    row.kind == RowKind::Note && row.raw.starts_with("connection #")
+    matches!(row.detail, Detail::Connection { .. })
 }
 
 /// Whether a row can have this cause.

@@ -1,11 +1,12 @@
 //! How a trace is written into a record: by columns, with every text once.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{Citation, NONE, NewRow, Part, RowKind, Trace, TraceRow};
+use super::{Citation, Detail, NONE, NewRow, Part, RowKind, Trace, TraceRow, legacy};
 
 /// A trace in JSON. Records of the first version have `rows`, later ones `columns`.
 #[derive(Serialize, Deserialize)]
@@ -45,6 +46,10 @@ struct Columns {
     texts: Vec<String>,
     /// The place of its text in `texts`.
     says: Vec<u32>,
+    /// The position, detail and payload of each row that is not plain. The text of such a row is
+    /// only for other programs. Absent in version 0.1.0.
+    #[serde(default)]
+    details: Option<Vec<(u64, Detail, String)>>,
 }
 
 fn letter(kind: RowKind) -> char {
@@ -70,13 +75,17 @@ fn letter(kind: RowKind) -> char {
 impl Columns {
     fn of(trace: &Trace) -> Columns {
         let mut columns = Columns { streams: trace.streams.clone(), ..Columns::default() };
-        let mut known: BTreeMap<&str, u32> = BTreeMap::new();
-        let (mut before_ns, mut rows) = (0, 0);
+        let mut known: BTreeMap<Cow<'_, str>, u32> = BTreeMap::new();
+        let (mut before_ns, mut rows, mut details) = (0, 0, Vec::new());
         let some = |number: u32| (number != NONE).then_some(number);
         for part in trace.parts.iter().filter(|part| part.len() > 0) {
             columns.numbers.push((rows, part.first));
             rows += part.len() as u64;
             for row in &part.rows {
+                let (detail, payload) = (part.details.get(row.detail as usize), part.text(row));
+                let position = columns.says.len() as u64;
+                details.extend(detail.map(|detail| (position, detail.clone(), payload.to_owned())));
+                let text = detail.unwrap_or(&Detail::Plain).text(payload);
                 columns.kinds.push(letter(row.kind));
                 columns.later_ns.push(row.at_ns.wrapping_sub(before_ns).cast_signed());
                 before_ns = row.at_ns;
@@ -85,14 +94,14 @@ impl Columns {
                 columns.causes.push(row.back);
                 let message = some(row.stream).map_or((0, 0), |stream| (stream + 1, row.nth));
                 columns.messages.push(message);
-                let place = *known.entry(part.text(row)).or_insert_with_key(|text| {
-                    columns.texts.push((*text).to_owned());
+                let place = *known.entry(text).or_insert_with_key(|text| {
+                    columns.texts.push(text.to_string());
                     u32::try_from(columns.texts.len() - 1).expect("fewer texts than bytes of them")
                 });
                 columns.says.push(place);
             }
         }
-        columns
+        Columns { details: Some(details), ..columns }
     }
 
     /// The rows; what is wrong, where the columns do not fit together.
@@ -118,6 +127,7 @@ impl Columns {
         let mut numbers = self.numbers.iter().copied().peekable();
         let mut trace = Trace::new(Vec::new(), self.streams);
         let mut at_ns = 0u64;
+        let mut details = self.details.map(|details| details.into_iter().peekable());
         // Where a text stands first, to be shared.
         let mut first: Vec<Option<u64>> = vec![None; self.texts.len()];
         for (place, kind) in kinds.into_iter().enumerate() {
@@ -132,6 +142,13 @@ impl Columns {
             if stream as usize > trace.streams.len() {
                 return Err("a message without a name");
             }
+            let (detail, payload) = match &mut details {
+                Some(details) => match details.next_if(|(at, ..)| *at == place as u64) {
+                    Some((_, detail, payload)) => (detail, payload),
+                    None => (Detail::Plain, text.clone()),
+                },
+                None => legacy::parse(kind, text),
+            };
             let id = part.next();
             let back = u64::from(self.causes[place]);
             let new = NewRow {
@@ -141,9 +158,13 @@ impl Columns {
                 peer: self.peers[place],
                 message: stream.checked_sub(1).map(|stream| (stream, nth)),
                 cause: if back == 0 { None } else { id.checked_sub(back) },
+                detail,
             };
-            part.push(&new, text, first[says]);
+            part.push(new, &payload, first[says]);
             first[says].get_or_insert(id);
+        }
+        if details.is_some_and(|mut details| details.next().is_some()) {
+            return Err("details of rows that do not exist");
         }
         match numbers.next() {
             Some(_) => Err("numbers for rows that are not there"),

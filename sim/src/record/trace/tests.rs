@@ -49,9 +49,8 @@ fn rows_come_out_as_they_went_in() {
     // A trace that shares texts is the same as one that does not.
     let mut part = Part::new(0);
     let (mut known, mut streams) = (BTreeMap::new(), Vec::new());
-    for row in &rows()[..3] {
-        let new = NewRow::of(row, &mut known, &mut streams);
-        part.push(&new, &new.text_of(row), Some(0));
+    for row in trace.rows().take(3) {
+        part.push(NewRow::of(&row, &mut known, &mut streams), row.raw, Some(0));
     }
     assert!(part.texts.len() < trace.parts[0].texts.len());
     let shared = Trace::new(vec![part], streams);
@@ -60,17 +59,31 @@ fn rows_come_out_as_they_went_in() {
 }
 
 #[test]
+fn changes_are_visited_in_order() {
+    let trace: Trace = rows().into_iter().collect();
+    let mut visited = Vec::new();
+    trace.rows().for_each(|row| row.for_each_change(&mut |field, to| visited.push((field, to))));
+    assert_eq!(visited, [("term", Some("4")), ("voted_for", Some("n2")), ("votes", None)]);
+}
+
+#[test]
 fn rows_are_forgotten_with_their_texts() {
     let mut part = Part::new(5);
-    let (mut known, mut streams) = (BTreeMap::new(), Vec::new());
-    for id in 5..50 {
-        let row = row(id, RowKind::Note, "", if id % 2 == 0 { "even" } else { "odd" });
-        part.push(&NewRow::of(&row, &mut known, &mut streams), &row.text, id.checked_sub(2));
+    let streams = Vec::new();
+    for id in 5..50_u64 {
+        let (text, detail) = match id % 2 {
+            0 => ("even", Detail::Status { epoch: id }),
+            _ => ("odd", Detail::Plain),
+        };
+        let (kind, cause) = (RowKind::Note, None);
+        let new = NewRow { at_ns: id, kind, node: None, peer: None, message: None, cause, detail };
+        part.push(new, text, id.checked_sub(2));
     }
     assert_eq!(part.texts, "oddeven");
     let later = part.split_off(20);
     assert_eq!((part.len(), part.next(), later.len(), later.next()), (20, 25, 25, 50));
     assert_eq!((later.row(0, &streams).id, later.row(0, &streams).raw), (25, "odd"));
+    assert_eq!(later.row(1, &streams).text(), "even in epoch 26");
     part.forget(19);
     assert_eq!((part.row(0, &streams).id, part.texts.as_str()), (24, "even"));
 }
@@ -92,6 +105,7 @@ fn a_trace_is_stored_by_columns() {
         ("[[0,0],[3,7]]", "[[0,0],[3,7],[9,9]]"),
         ("\"says\":[0,0,", "\"says\":[0,9,"),
         ("\"messages\":[[1,1]", "\"messages\":[[9,1]"),
+        ("\"details\":[[3,", "\"details\":[[9,"),
         ("\"columns\"", "\"rows\":[],\"columns\""),
     ] {
         let wrong = text.replacen(from, to, 1);
@@ -122,5 +136,5 @@ fn names_of_kinds_are_those_of_records() {
 
 #[test]
 fn a_row_is_small() {
-    assert_eq!(size_of::<Packed>(), 40);
+    assert_eq!(size_of::<Packed>(), 48);
 }

@@ -2,6 +2,7 @@
 
 use super::Struck;
 use crate::plan::Target;
+use crate::record::FaultType;
 use crate::simulation::clock::Clocks;
 use crate::simulation::engine::Engine;
 use crate::skew::{Drift, Offset};
@@ -9,14 +10,24 @@ use crate::skew::{Drift, Offset};
 impl<'a> dyn Engine<'a> + '_ {
     /// Wall clocks jump, and stay where they are.
     pub(super) fn jump(&mut self, strike: usize, target: &Target, by: Offset) -> Option<Struck> {
-        let struck = self.bend_all(strike, target, "clock-jump", &format!("by {by}"))?;
+        let struck = self.bend_all(
+            strike,
+            target,
+            ("clock-jump", FaultType::ClockOffset),
+            Some(by.to_string()),
+        )?;
         self.each_clock(strike, |clocks| clocks.jump(by));
         Some(Struck { is_instant: true, ..struck })
     }
 
     /// Wall clocks are off for as long as the strike lasts.
     pub(super) fn shift(&mut self, strike: usize, target: &Target, by: Offset) -> Option<Struck> {
-        let struck = self.bend_all(strike, target, "clock-offset", &format!("by {by}"))?;
+        let struck = self.bend_all(
+            strike,
+            target,
+            ("clock-offset", FaultType::ClockOffset),
+            Some(by.to_string()),
+        )?;
         self.each_clock(strike, |clocks| clocks.jump(by));
         Some(struck)
     }
@@ -27,7 +38,8 @@ impl<'a> dyn Engine<'a> + '_ {
 
     /// Wall clocks stand still.
     pub(super) fn freeze(&mut self, strike: usize, target: &Target) -> Option<Struck> {
-        let struck = self.bend_all(strike, target, "clock-freeze", "stands still")?;
+        let struck =
+            self.bend_all(strike, target, ("clock-freeze", FaultType::ClockFreeze), None)?;
         let now = self.now();
         self.each_clock(strike, |clocks| clocks.hold(now));
         Some(struck)
@@ -39,7 +51,12 @@ impl<'a> dyn Engine<'a> + '_ {
 
     /// Both clocks of nodes run faster or slower, and with them their timers.
     pub(super) fn drift(&mut self, strike: usize, target: &Target, by: Drift) -> Option<Struck> {
-        let struck = self.bend_all(strike, target, "clock-drift", &format!("by {by}"))?;
+        let struck = self.bend_all(
+            strike,
+            target,
+            ("clock-drift", FaultType::ClockDrift),
+            Some(by.to_string()),
+        )?;
         self.run_faster(strike, by);
         Some(struck)
     }
@@ -67,12 +84,13 @@ impl<'a> dyn Engine<'a> + '_ {
         &mut self,
         strike: usize,
         target: &Target,
-        kind: &'static str,
-        how: &str,
+        kind: (&'static str, FaultType),
+        amount: Option<String>,
     ) -> Option<Struck> {
         let nodes = self.resolve(target, strike, &mut self.choices(strike));
         self.world_mut().count("clock_faults", 1);
-        self.mark(strike, kind, &format!("the clock of {{}} is wrong: {how}"), how, nodes)
+        let how = amount.as_ref().map_or("frozen".to_owned(), |amount| format!("by {amount}"));
+        self.mark(strike, kind, amount, &how, nodes)
     }
 
     fn each_clock(&mut self, strike: usize, mut change: impl FnMut(&mut Clocks)) {

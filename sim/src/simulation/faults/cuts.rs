@@ -5,6 +5,7 @@ use rehearsal_core::sort::CompactSort;
 use super::Struck;
 use crate::plan::Target;
 use crate::protocol::NodeId;
+use crate::record::FaultType;
 use crate::simulation::engine::Engine;
 use crate::simulation::network::CutShape;
 
@@ -42,7 +43,7 @@ impl<'a> dyn Engine<'a> + '_ {
         self.world_mut().network.cut(strike, CutShape::Groups(group_of));
         self.world_mut().count("partitions", 1);
         members.retain(|members| !members.is_empty());
-        Some(Struck { groups: members, ..cut("partition", labels.join(" | "), nodes) })
+        Some(Struck { groups: members, ..self.cut("partition", labels.join(" | "), nodes) })
     }
 
     pub(super) fn one_way(&mut self, strike: usize, from: &Target, to: &Target) -> Option<Struck> {
@@ -56,7 +57,7 @@ impl<'a> dyn Engine<'a> + '_ {
         self.world_mut().count("partitions", 1);
         let label = format!("{} -/-> {}", self.label(senders), self.label(receivers));
         let nodes = groups.concat();
-        Some(Struck { groups, ..cut("one-way", label, nodes) })
+        Some(Struck { groups, ..self.cut("one-way", label, nodes) })
     }
 
     /// Two halves of the other servers, and who alone hears both.
@@ -81,7 +82,7 @@ impl<'a> dyn Engine<'a> + '_ {
         let nodes = groups.concat();
         self.world_mut().network.cut(strike, CutShape::Groups(group_of));
         self.world_mut().count("partitions", 1);
-        Some(Struck { groups, ..cut("bridge", labels.join(" - "), nodes) })
+        Some(Struck { groups, ..self.cut("bridge", labels.join(" - "), nodes) })
     }
 
     /// Majorities in a ring, as Jepsen's `majorities-ring` (`jepsen/nemesis.clj`): of the servers in a
@@ -103,30 +104,33 @@ impl<'a> dyn Engine<'a> + '_ {
         }
         self.world_mut().network.cut(strike, CutShape::Deaf(deaf));
         self.world_mut().count("partitions", 1);
-        Some(cut("ring", self.label(&ring), ring))
+        Some(self.cut("ring", self.label(&ring), ring))
     }
 
     /// Links of the topology are cut: routes change or end.
     pub(super) fn cut_links(&mut self, strike: usize, links: &[usize]) -> Struck {
         let plan = self.plan();
         let topology = plan.network.topology.as_ref();
+        let mut targets = Vec::new();
         let name = |link: &usize| {
             let topology = topology?;
             let link = topology.links.get(*link)?;
             let [from, to] = [link.from, link.to].map(|place| topology.places[place].name.as_str());
+            targets.extend([from.to_owned(), to.to_owned()]);
             Some(format!("{from} -/-> {to}"))
         };
-        let label: Vec<String> = links.iter().filter_map(name).collect();
+        let label = links.iter().filter_map(name).collect::<Vec<_>>().join(", ");
         self.world_mut().network.cut_edges(strike, links.to_vec());
         self.world_mut().count("links_cut", 1);
-        cut("cut", label.join(", "), Vec::new())
+        Struck::nodes("cut", label.clone(), Vec::new()).traced(
+            FaultType::Partition,
+            targets,
+            label,
+            None,
+        )
     }
-}
 
-fn cut(kind: &'static str, label: String, nodes: Vec<NodeId>) -> Struck {
-    Struck {
-        begins: format!("the network is cut: {label}"),
-        ends: format!("the network heals: {label}"),
-        ..Struck::nodes(kind, label, nodes)
+    fn cut(&self, kind: &'static str, label: String, nodes: Vec<NodeId>) -> Struck {
+        self.network_fault((kind, FaultType::Partition), label, nodes)
     }
 }

@@ -9,7 +9,7 @@ use super::Struck;
 use crate::plan::{Damage, DiskFault, Target};
 use crate::protocol::NodeId;
 use crate::random::Stream;
-use crate::record::RowKind;
+use crate::record::{FaultType, NodeFault};
 use crate::simulation::engine::Engine;
 use crate::simulation::world::Tag;
 
@@ -56,18 +56,14 @@ impl<'a> dyn Engine<'a> + '_ {
             }
         }
         self.faults_mut().disks_hit.insert(strike, nodes.clone());
-        let (kind, begins, ends) = words(fault);
+        let (kind, fault_type) = window_kind(fault);
         self.world_mut().count("disk_windows", 1);
         let label = match fault {
             DiskFault::Slow(law) => format!("{} {law}", self.label(&nodes)),
             _ => self.label(&nodes),
         };
-        let names = self.label(&nodes);
-        Some(Struck {
-            begins: format!("disks {begins}: {names}"),
-            ends: format!("disks {ends}: {names}"),
-            ..Struck::nodes(kind, label, nodes)
-        })
+        let (targets, names) = (self.world().names(&nodes), self.label(&nodes));
+        Some(Struck::nodes(kind, label, nodes).traced(fault_type, targets, names, None))
     }
 
     /// The window of a strike is over.
@@ -117,9 +113,7 @@ impl<'a> dyn Engine<'a> + '_ {
                 let world = self.world_mut();
                 world.digest(Tag::Damage, u64::from(id.0), 3, 0);
                 world.count("writes_misdirected", 1);
-                world.trace(RowKind::Fault, Some(*id), || {
-                    "will write its next record to the place of another".to_owned()
-                });
+                world.trace_fault(*id, NodeFault::MisdirectedWrite, "");
                 true
             }
         });
@@ -165,16 +159,16 @@ impl<'a> dyn Engine<'a> + '_ {
     }
 }
 
-/// The kind of a window, and what happens to disks when it begins and ends.
-fn words(fault: &DiskFault) -> (&'static str, &'static str, &'static str) {
+/// The kind of a lasting fault's band and of its trace rows.
+fn window_kind(fault: &DiskFault) -> (&'static str, FaultType) {
     match fault {
-        DiskFault::Stall => ("disk-stall", "stall", "go on"),
-        DiskFault::Slow(_) => ("disk-slow", "become slow", "are as fast as before"),
-        DiskFault::Full => ("disk-full", "are full", "have room again"),
-        DiskFault::WriteError => ("write-error", "refuse every write", "write again"),
-        DiskFault::ReadError => ("read-error", "read with errors", "read well again"),
-        DiskFault::BitRot { .. } => ("bit-rot", "rot", "have rotted"),
-        DiskFault::MisdirectedWrite => ("misdirected-write", "miss", "have missed"),
-        DiskFault::Wipe => ("wipe", "are emptied", "were emptied"),
+        DiskFault::Stall => ("disk-stall", FaultType::DiskStall),
+        DiskFault::Slow(_) => ("disk-slow", FaultType::DiskSlow),
+        DiskFault::Full => ("disk-full", FaultType::DiskFull),
+        DiskFault::WriteError => ("write-error", FaultType::WriteErrors),
+        DiskFault::ReadError => ("read-error", FaultType::ReadErrors),
+        DiskFault::BitRot { .. } | DiskFault::MisdirectedWrite | DiskFault::Wipe => {
+            unreachable!("they happen at once")
+        }
     }
 }

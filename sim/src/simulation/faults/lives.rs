@@ -1,11 +1,9 @@
 //! What happens to processes: they die, start again, stand still and go on.
 
-use std::fmt;
-
 use super::Struck;
 use crate::plan::{Fault, Target};
 use crate::protocol::NodeId;
-use crate::record::{FaultBand, Health, RowKind};
+use crate::record::{FaultBand, Health, NodeFault, UnsyncedWrites};
 use crate::simulation::causes::Causes;
 use crate::simulation::disk::Remains;
 use crate::simulation::engine::Engine;
@@ -86,24 +84,23 @@ impl<'a> dyn Engine<'a> + '_ {
     /// A process dies: with its memory, its timers, and what its disk had not made durable. What it
     /// sent stays under way. Applications that waited for it can not know what became of it.
     pub(in crate::simulation) fn crash(&mut self, id: NodeId) {
-        let lost = self.die(id);
+        let writes = self.die(id);
         let world = self.world_mut();
-        world.digest(Tag::Crash, u64::from(id.0), lost.writes, 0);
+        world.digest(Tag::Crash, u64::from(id.0), writes.lost, 0);
         world.count("crashes", 1);
-        world.trace(RowKind::Fault, Some(id), || format!("crashes{lost}"));
+        world.trace_fault(id, NodeFault::Crash(writes), "");
         self.bury(id);
     }
 
     /// Takes away what a process had.
-    fn die(&mut self, id: NodeId) -> Losses {
+    fn die(&mut self, id: NodeId) -> UnsyncedWrites {
         assert!(self.node(id).is_up(), "a node that is down does not die");
         self.let_go(id);
         let leaves_some = self.plan().disk_of(id).leaves_some();
         let remains = if leaves_some { self.remains(id) } else { Remains::default() };
         let world = self.world_mut();
         world.by_node.dies(world.now, id);
-        let writes = self.forget_process(id);
-        Losses { writes, remains }
+        UnsyncedWrites { lost: self.forget_process(id), kept: remains.kept, is_torn: remains.torn }
     }
 
     /// Tells the world of a death: those who look, and the applications that waited.
@@ -119,13 +116,13 @@ impl<'a> dyn Engine<'a> + '_ {
     /// A process ends itself, for this reason.
     #[cold]
     pub(in crate::simulation) fn exit(&mut self, id: NodeId, reason: &'static str) {
-        let lost = self.die(id);
+        let writes = self.die(id);
         let world = self.world_mut();
-        world.digest(Tag::Exit, u64::from(id.0), lost.writes, 0);
+        world.digest(Tag::Exit, u64::from(id.0), writes.lost, 0);
         world.count("exits", 1);
         *world.faults.exits.entry(id).or_default() += 1;
         world.causes(Causes::comes_from_within);
-        world.trace(RowKind::Fault, Some(id), || format!("ends itself: {reason}{lost}"));
+        world.trace_fault(id, NodeFault::Exit(writes), reason);
         self.bury(id);
         if let (Some(after), false) = (self.plan().supervisor.restart_after, self.world().by_hand) {
             let incarnation = self.node(id).incarnation();
@@ -157,7 +154,7 @@ impl<'a> dyn Engine<'a> + '_ {
     fn start(&mut self, id: NodeId) {
         let Some(takes) = self.node_mut(id).cold_start() else { return self.boot_again(id) };
         let world = self.world_mut();
-        world.trace(RowKind::Fault, Some(id), || format!("starts, which takes {takes}"));
+        world.trace_fault(id, NodeFault::ColdStart, &takes.to_string());
         let (at, band) = (world.now.after(takes), world.bands.len());
         let name = world.name(id).to_owned();
         world.bands.push(FaultBand {
@@ -196,7 +193,7 @@ impl<'a> dyn Engine<'a> + '_ {
         let world = self.world_mut();
         world.digest(Tag::Pause, u64::from(id.0), 0, 0);
         world.count("pauses", 1);
-        world.trace(RowKind::Fault, Some(id), || "stands still".to_owned());
+        world.trace_fault(id, NodeFault::Pause, "");
         world.causes(|causes| causes.harms(id));
         world.stands(id, Health::Paused, standing);
     }
@@ -213,37 +210,11 @@ impl<'a> dyn Engine<'a> + '_ {
         let world = self.world_mut();
         world.digest(Tag::Resume, u64::from(id.0), 0, 0);
         world.causes(|causes| causes.goes_on(id));
-        world.trace(RowKind::Fault, Some(id), || "goes on".to_owned());
+        world.trace_fault(id, NodeFault::Resume, "");
         world.stands(id, Health::Up, standing);
         self.schedule_timers(id);
         self.work(id);
         self.go_on_syncing(id);
         self.take_inbox(id);
-    }
-}
-
-/// What the death of a process costs.
-#[derive(Debug)]
-pub(in crate::simulation) struct Losses {
-    /// Writes that were not durable and are gone.
-    pub(in crate::simulation) writes: u64,
-    /// What is left of others.
-    pub(in crate::simulation) remains: Remains,
-}
-
-/// As the end of a sentence.
-impl fmt::Display for Losses {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.writes {
-            0 => {}
-            1 => f.write_str(", losing 1 write that was not durable")?,
-            n => write!(f, ", losing {n} writes that were not durable")?,
-        }
-        match self.remains.kept {
-            0 => {}
-            1 => f.write_str("; 1 more had reached the disk")?,
-            n => write!(f, "; {n} more had reached the disk")?,
-        }
-        if self.remains.torn { f.write_str("; the first lost one is half-written") } else { Ok(()) }
     }
 }

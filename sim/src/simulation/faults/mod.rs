@@ -20,7 +20,7 @@ use super::event::Due;
 use super::world::Tag;
 use crate::plan::{DiskFault, Fault};
 use crate::protocol::NodeId;
-use crate::record::{self, FaultBand, RowKind, Turn};
+use crate::record::{self, Detail, FaultBand, FaultScope, FaultType, RowKind, Turn};
 
 pub(super) use effects::Ineffective;
 use effects::Observations;
@@ -59,10 +59,8 @@ struct Struck {
     nodes: Vec<NodeId>,
     /// The same in groups, where there are several.
     groups: Vec<Vec<NodeId>>,
-    /// What the trace says when it begins; empty where the nodes' own rows tell of it.
-    begins: String,
-    /// What the trace says when it ends; empty likewise.
-    ends: String,
+    /// The scope and the label of its trace rows; `None` if the nodes have rows of their own.
+    traced: Option<(Box<FaultScope>, String)>,
     /// Whether it is over at once, and leaves no band.
     is_instant: bool,
 }
@@ -70,8 +68,18 @@ struct Struck {
 impl Struck {
     /// Something happened to nodes, which tell of it themselves.
     fn nodes(kind: &'static str, label: String, nodes: Vec<NodeId>) -> Struck {
-        let (begins, ends, groups) = (String::new(), String::new(), Vec::new());
-        Struck { kind, label, nodes, groups, begins, ends, is_instant: false }
+        Struck { kind, label, nodes, groups: Vec::new(), traced: None, is_instant: false }
+    }
+
+    /// Gives the fault a trace row when it begins, and one when it ends.
+    fn traced(
+        self,
+        kind: FaultType,
+        targets: Vec<String>,
+        label: String,
+        amount: Option<String>,
+    ) -> Struck {
+        Struck { traced: Some((Box::new(FaultScope { kind, targets, amount }), label)), ..self }
     }
 }
 
@@ -92,16 +100,15 @@ impl<'a> dyn Engine<'a> + '_ {
         self.schedule_next(fault, nth);
         let Some(struck) = self.strike(strike, &planned.fault) else {
             self.world_mut().count("faults_missed", 1);
-            let nobody = || "a fault finds nobody to hit".to_owned();
-            self.world_mut().trace(RowKind::Fault, None, nobody);
+            self.world_mut().trace(RowKind::Fault, None, Detail::NoTarget, "");
             return;
         };
         self.a_fault_did_something();
         self.keep(strike, &struck);
         self.observe(strike, &struck.nodes);
-        let Struck { kind, label, nodes, begins, ends, is_instant, .. } = struck;
-        if !begins.is_empty() {
-            self.world_mut().trace(RowKind::Fault, None, || begins);
+        let Struck { kind, label, nodes, traced, is_instant, .. } = struck;
+        if let Some((scope, label)) = &traced {
+            self.world_mut().trace(RowKind::Fault, None, Detail::FaultBegins(scope.clone()), label);
         }
         if plan.settings().drop_in_flight {
             self.drop_partitioned();
@@ -109,7 +116,7 @@ impl<'a> dyn Engine<'a> + '_ {
         if is_instant {
             return;
         }
-        self.faults_mut().strikes[strike].ends = ends;
+        self.faults_mut().strikes[strike].traced = traced;
         self.open_band(strike, kind, label, &nodes);
         let lasts_until = planned.lasts.map(|lasts| self.now().after(lasts));
         let healed = plan.heal.filter(|_| planned.fault.ends_when_the_world_heals());
@@ -181,9 +188,8 @@ impl<'a> dyn Engine<'a> + '_ {
             Fault::ClockOffset { by, .. } => self.shift_back(strike, *by),
             Fault::ClockFreeze(_) => self.thaw(strike),
         }
-        let ends = std::mem::take(&mut self.faults_mut().strikes[strike].ends);
-        if !ends.is_empty() {
-            self.world_mut().trace(RowKind::Fault, None, || ends);
+        if let Some((scope, label)) = self.faults_mut().strikes[strike].traced.take() {
+            self.world_mut().trace(RowKind::Fault, None, Detail::FaultEnds(scope), &label);
         }
     }
 

@@ -9,7 +9,7 @@ use crate::law::{Law, Sampler};
 use crate::plan::{self, Ends, Target, Weather};
 use crate::protocol::NodeId;
 use crate::random::{Chance, Stream};
-use crate::record::RowKind;
+use crate::record::{FaultType, NodeFault};
 use crate::simulation::engine::Engine;
 use crate::simulation::event::Due;
 use crate::simulation::network::{Change, Marks, Scope};
@@ -21,7 +21,7 @@ impl<'a> dyn Engine<'a> + '_ {
     pub(super) fn lose(&mut self, strike: usize, chance: Chance) -> Struck {
         self.begin_weather(strike, Scope::default(), Change::Loss(chance));
         self.world_mut().count("loss_windows", 1);
-        window("loss", format!("{} %", percent(chance)))
+        self.network_fault(("loss", FaultType::Loss), format!("{} %", percent(chance)), Vec::new())
     }
 
     /// The whole network takes another latency.
@@ -29,7 +29,7 @@ impl<'a> dyn Engine<'a> + '_ {
         let sampler = self.own_law(strike);
         self.begin_weather(strike, Scope::default(), Change::Latency(sampler));
         self.world_mut().count("latency_windows", 1);
-        window("latency", law.to_string())
+        self.network_fault(("latency", FaultType::Latency), law.to_string(), Vec::new())
     }
 
     /// Some messages have it worse.
@@ -48,8 +48,20 @@ impl<'a> dyn Engine<'a> + '_ {
         let messages: Vec<&str> = scope.messages.iter().map(|kind| names[*kind]).collect();
         let parts = [what, who, messages.join(" ")];
         let parts: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).collect();
-        let kind = change.kind();
-        Some(Struck { nodes: groups.concat(), groups, ..window(kind, parts.join(", ")) })
+        let kind = (change.kind(), fault_type(change));
+        let struck = self.network_fault(kind, parts.join(", "), groups.concat());
+        Some(Struck { groups, ..struck })
+    }
+
+    /// A fault whose band and trace rows have the same label.
+    pub(super) fn network_fault(
+        &self,
+        (kind, fault_type): (&'static str, FaultType),
+        label: String,
+        nodes: Vec<NodeId>,
+    ) -> Struck {
+        let targets = self.world().names(&nodes);
+        Struck::nodes(kind, label.clone(), nodes).traced(fault_type, targets, label, None)
     }
 
     /// The law that a strike brings.
@@ -172,7 +184,7 @@ impl<'a> dyn Engine<'a> + '_ {
             }
         }
         self.world_mut().count("clogs", nodes.len() as u64);
-        Some(Struck { nodes: nodes.clone(), ..window("swizzle", self.label(&nodes)) })
+        Some(self.network_fault(("swizzle", FaultType::Swizzle), self.label(&nodes), nodes))
     }
 
     /// One node of a swizzle is clogged, or is so no more, unless the fault is over.
@@ -191,8 +203,8 @@ impl<'a> dyn Engine<'a> + '_ {
             self.world_mut().network.heal_part(strike, node);
         }
         self.world_mut().causes(|causes| causes.strike_goes_on(strike));
-        let text = if clogs { "is clogged" } else { "is clogged no more" };
-        self.world_mut().trace(RowKind::Fault, Some(node), || text.to_owned());
+        let fault = if clogs { NodeFault::Clog } else { NodeFault::Unclog };
+        self.world_mut().trace_fault(node, fault, "");
         self.weather_changed();
     }
 }
@@ -208,12 +220,15 @@ struct Parties {
     groups: Vec<Vec<NodeId>>,
 }
 
-fn window(kind: &'static str, label: String) -> Struck {
-    let space = if label.is_empty() { "" } else { " " };
-    Struck {
-        begins: format!("the network changes: {kind}{space}{label}"),
-        ends: format!("the network is as before: no more {kind}{space}{label}"),
-        ..Struck::nodes(kind, label, Vec::new())
+fn fault_type(change: &plan::Change) -> FaultType {
+    match change {
+        plan::Change::Loss(_) => FaultType::Loss,
+        plan::Change::Latency(_) => FaultType::Latency,
+        plan::Change::Duplicate(_) => FaultType::Duplication,
+        plan::Change::Corrupt(_) => FaultType::Corruption,
+        plan::Change::Burst(_) => FaultType::BurstLoss,
+        plan::Change::Bandwidth(_) => FaultType::Bandwidth,
+        plan::Change::Clog => FaultType::Clog,
     }
 }
 

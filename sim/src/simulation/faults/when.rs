@@ -6,6 +6,7 @@ use crate::law::Sampler;
 use crate::plan::{Occurrence, PlannedFault, When};
 use crate::protocol::NodeId;
 use crate::random::{Purpose, Stream};
+use crate::record::FaultScope;
 use crate::simulation::Digest;
 use crate::simulation::engine::Engine;
 use crate::simulation::event::Due;
@@ -75,8 +76,8 @@ pub(crate) struct Strike {
     pub(super) kept: Option<usize>,
     /// Its band while it is under way.
     pub(super) band: Option<usize>,
-    /// What the trace says when it ends.
-    pub(super) ends: String,
+    /// The scope and the label of the trace row for its end.
+    pub(super) traced: Option<(Box<FaultScope>, String)>,
 }
 
 /// The faults of the plan that wait for something to happen.
@@ -194,8 +195,8 @@ impl<'a> dyn Engine<'a> + '_ {
             return;
         }
         let number = u32::try_from(self.faults().strikes.len()).expect("fewer strikes than events");
-        let (marks, ends) = (Vec::new(), String::new());
-        let strike = Strike { fault, nth, subject, marks, kept: None, band: None, ends };
+        let (marks, traced) = (Vec::new(), None);
+        let strike = Strike { fault, nth, subject, marks, kept: None, band: None, traced };
         self.faults_mut().strikes.push(strike);
         self.schedule(at, Due::FaultBegins(number));
         if subject.is_some() {

@@ -7,6 +7,7 @@ use super::Struck;
 use crate::plan::{Fault, Target};
 use crate::protocol::NodeId;
 use crate::random::{Purpose, Stream};
+use crate::record::FaultType;
 use crate::simulation::engine::Engine;
 use crate::simulation::event::Due;
 use crate::simulation::world::World;
@@ -30,8 +31,8 @@ impl<'a> dyn Engine<'a> + '_ {
         let fault = self.faults().strikes[strike].fault;
         let Fault::Slow { step, .. } = &self.plan().faults[fault].fault else { return None };
         let how = format!("{step} for each input");
-        let begins = format!("the processor of {{}} is slow: {how}");
-        let struck = self.mark(strike, "slow", &begins, &how, nodes)?;
+        let struck =
+            self.mark(strike, ("slow", FaultType::SlowProcessor), Some(how.clone()), &how, nodes)?;
         self.world_mut().count("slow_windows", 1);
         let law = self.own_law(strike);
         for id in self.faults().strikes[strike].marks.clone() {
@@ -64,8 +65,7 @@ impl<'a> dyn Engine<'a> + '_ {
     /// Processes begin to crash again and again.
     pub(super) fn begin_loop(&mut self, strike: usize, target: &Target) -> Option<Struck> {
         let nodes = self.resolve(target, strike, &mut self.choices(strike));
-        let begins = "{} crashes again and again from here on";
-        let struck = self.mark(strike, "crash-loop", begins, "", nodes)?;
+        let struck = self.mark(strike, ("crash-loop", FaultType::CrashLoop), None, "", nodes)?;
         for id in self.faults().strikes[strike].marks.clone() {
             let draws = self.loop_draws(strike, id);
             self.faults_mut().loops.insert((strike, id), CrashLoop { draws, crashed: false });
@@ -126,13 +126,12 @@ impl<'a> dyn Engine<'a> + '_ {
         Stream::new(self.world().seed, Purpose::Loop, owner)
     }
 
-    /// Marks the nodes that a strike changes until it ends, whatever happens to their processes. The
-    /// names of the nodes stand in the place of `{}`.
+    /// Remembers the nodes that a fault changes until it ends. `how` completes its band's label.
     pub(super) fn mark(
         &mut self,
         strike: usize,
-        kind: &'static str,
-        begins: &str,
+        (kind, fault_type): (&'static str, FaultType),
+        amount: Option<String>,
         how: &str,
         nodes: Vec<NodeId>,
     ) -> Option<Struck> {
@@ -140,9 +139,9 @@ impl<'a> dyn Engine<'a> + '_ {
         self.faults_mut().strikes[strike].marks.clone_from(&nodes);
         let struck = self.struck(kind, nodes)?;
         let label = format!("{names} {how}");
-        let begins = begins.replace("{}", &names);
-        let ends = format!("{kind} of {names} ends");
-        Some(Struck { label: label.trim_end().to_owned(), begins, ends, ..struck })
+        let targets = self.world().names(&struck.nodes);
+        let struck = Struck { label: label.trim_end().to_owned(), ..struck };
+        Some(struck.traced(fault_type, targets, names, amount))
     }
 }
 

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use crate::protocol::NodeId;
-use crate::record::{RowKind, TraceRow};
+use crate::record::{RowKind, TraceRow, readable};
 use crate::simulation::engine::Engine;
 use crate::simulation::network::Address;
 use crate::view::{LogStrip, View};
@@ -24,6 +24,7 @@ impl<'a> dyn Engine<'a> + '_ {
             if matches!(row.kind, RowKind::SelfMessage | RowKind::View) {
                 continue;
             }
+            let text = readable(&row.text);
             lines.push(match row.kind {
                 RowKind::Send => {
                     let died = |next: &&TraceRow| {
@@ -34,28 +35,33 @@ impl<'a> dyn Engine<'a> + '_ {
                     format!("  {} {fate}{}", row.address, contents(row))
                 }
                 RowKind::Deliver => format!("{} arrives{}", row.address, contents(row)),
-                RowKind::Drop => format!("{} never arrives: {}", row.address, row.text),
+                RowKind::Drop => format!("{} never arrives: {text}", row.address),
                 RowKind::Duplicate | RowKind::Refused => {
-                    format!("{} {}", row.address, row.text)
+                    format!("{} {text}", row.address)
                 }
-                RowKind::Note => format!("  {node} * {}", row.text),
-                RowKind::Reply => format!("  {node} {}", row.text),
-                RowKind::Sync => format!("{node} disk: {}", row.text),
+                RowKind::Note => format!("  {node} * {text}"),
+                RowKind::Reply => format!("  {node} {text}"),
+                RowKind::Sync => format!("{node} disk: {text}"),
                 RowKind::Violation => format!("{ALARM} {}", row.text),
                 _ if node.is_empty() => row.text.clone(),
-                _ => format!("{node} {}", row.text),
+                _ => format!("{node} {text}"),
             });
         }
         lines
     }
 
+    /// `Debug` output with the names of nodes and without Rust's notation.
+    pub(super) fn readable(&self, text: &str) -> String {
+        readable(&self.world().named(text)).into_owned()
+    }
+
     fn view(&self, id: NodeId) -> Option<View> {
         let mut view = self.node(id).view()?;
         for (_, value) in &mut view.fields {
-            *value = self.world().named(value);
+            *value = self.readable(value);
         }
         for cell in view.logs.iter_mut().flat_map(|log| &mut log.cells) {
-            *cell = self.world().named(cell);
+            *cell = self.readable(cell);
         }
         Some(view)
     }
@@ -70,7 +76,7 @@ impl<'a> dyn Engine<'a> + '_ {
             lines.extend(wrapped(name, fields));
         }
         let timers = self.node(id).timers().into_iter();
-        let armed: Vec<String> = timers.map(|(_, timer)| timer).collect();
+        let armed: Vec<String> = timers.map(|(_, timer)| self.readable(&timer)).collect();
         let armed = if armed.is_empty() { "none".to_owned() } else { armed.join(" ") };
         lines.push(format!("{name} timers: {armed}"));
         lines
@@ -101,7 +107,7 @@ impl<'a> dyn Engine<'a> + '_ {
     pub(super) fn show_disk(&self, id: NodeId) -> Vec<String> {
         let name = self.world().name(id);
         let lines = self.node(id).disk().lines();
-        let named = |text: &String| format!("{name} {}", self.world().named(text));
+        let named = |text: &String| format!("{name} {}", self.readable(text));
         let lines: Vec<String> = lines.iter().map(named).collect();
         if lines.is_empty() { vec![format!("{name} has an empty disk")] } else { lines }
     }
@@ -109,7 +115,7 @@ impl<'a> dyn Engine<'a> + '_ {
     /// The messages in flight, a line each.
     pub(super) fn show_flights(&self) -> Vec<String> {
         let line = |(number, at): (u32, Address)| {
-            let text = self.world().named(&self.quote_parked(number));
+            let text = self.readable(&self.quote_parked(number));
             let address = self.world().address_text(at);
             format!("{address}{}", after_kind(&address, &text))
         };
@@ -120,7 +126,7 @@ impl<'a> dyn Engine<'a> + '_ {
 
 /// What a message says, without its kind, which its address names.
 fn contents(row: &TraceRow) -> String {
-    after_kind(&row.address, &row.text)
+    after_kind(&row.address, &readable(&row.text))
 }
 
 fn after_kind(address: &str, text: &str) -> String {

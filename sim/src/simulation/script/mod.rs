@@ -15,7 +15,7 @@ use super::workload::Wish;
 use crate::observe::ObservedRun;
 use crate::plan::Plan;
 use crate::protocol::NodeId;
-use crate::record::{RowKind, Violation};
+use crate::record::{Detail, DropReason, FaultScope, FaultType, RowKind, Violation};
 use crate::script::{COMMANDS, Stage};
 use crate::time::{SimTime, Span};
 
@@ -116,7 +116,7 @@ impl<'a> dyn Engine<'a> + '_ {
             ("cut", rest) if !rest.is_empty() => self.cut_by_hand(rest)?,
             ("heal", []) => {
                 self.world_mut().network.heal(BY_HAND);
-                self.world_mut().trace(RowKind::Fault, None, || "the network heals".to_owned());
+                self.world_mut().trace(RowKind::Fault, None, Detail::FaultEnds(partition()), "");
             }
             ("crash", names) if !names.is_empty() => {
                 let ids = self.nodes_called(names)?;
@@ -241,9 +241,12 @@ impl<'a> dyn Engine<'a> + '_ {
     fn fire_by_hand(&mut self, node: &str, timer: &str) -> Result<(), String> {
         let id = self.node_called(node)?;
         let (timers, kinds) = (self.node(id).timers(), self.world().words.timers);
-        let named = |(kind, text): &(usize, String)| kinds[*kind] == timer || text == timer;
+        let named = |(kind, text): &(usize, String)| {
+            kinds[*kind] == timer || text == timer || self.readable(text) == timer
+        };
         let list = |places: &[usize]| {
-            let names: Vec<&str> = places.iter().map(|place| timers[*place].1.as_str()).collect();
+            let names: Vec<_> =
+                places.iter().map(|place| self.readable(&timers[*place].1)).collect();
             names.join(", ")
         };
         let all: Vec<usize> = (0..timers.len()).collect();
@@ -302,7 +305,7 @@ impl<'a> dyn Engine<'a> + '_ {
         world.wire.leave(world.now, sent);
         world.messages.in_flight -= 1;
         world.messages.dropped.loss += 1;
-        world.trace_message(RowKind::Drop, at, || "lost".to_owned());
+        world.trace_message(RowKind::Drop, at, dropped(DropReason::Lost));
     }
 
     fn refuse_by_hand(&mut self, number: u32) {
@@ -314,7 +317,7 @@ impl<'a> dyn Engine<'a> + '_ {
         let sender = self.node(at.from());
         let (incarnation, is_up) = (sender.incarnation(), sender.is_up());
         if !is_up {
-            self.world_mut().trace_message(RowKind::Drop, at, || "refused".to_owned());
+            self.world_mut().trace_message(RowKind::Drop, at, dropped(DropReason::Refused));
         }
         self.refused(at, incarnation, quote);
     }
@@ -355,7 +358,7 @@ impl<'a> dyn Engine<'a> + '_ {
             None => CutShape::Groups(self.groups(words)?),
         };
         self.world_mut().network.cut(BY_HAND, shape);
-        self.world_mut().trace(RowKind::Fault, None, || format!("the network is cut: {label}"));
+        self.world_mut().trace(RowKind::Fault, None, Detail::FaultBegins(partition()), &label);
         Ok(())
     }
 
@@ -375,6 +378,15 @@ impl<'a> dyn Engine<'a> + '_ {
         }
         Ok(group_of)
     }
+}
+
+/// The scope of a script's cuts. Its rows are only printed, so they need no targets.
+fn partition() -> Box<FaultScope> {
+    Box::new(FaultScope { kind: FaultType::Partition, targets: Vec::new(), amount: None })
+}
+
+fn dropped(reason: DropReason) -> Detail {
+    Detail::Drop { reason, is_duplicate: false }
 }
 
 fn misused(command: &str) -> String {

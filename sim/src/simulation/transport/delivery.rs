@@ -2,9 +2,10 @@
 
 use super::packets::Payload;
 use super::socket::{Segment, Socket, SocketId, State};
+use crate::record::{ConnectionChange, DropReason};
 use crate::simulation::engine::Engine;
 use crate::simulation::event::Due;
-use crate::simulation::parcels::DropReason;
+use crate::simulation::parcels::DropClass;
 use crate::time::SimTime;
 
 /// With a backlog of this many segments, new data waits behind it.
@@ -51,7 +52,7 @@ impl<'a> dyn Engine<'a> + '_ {
 
     fn retransmit(&mut self, id: SocketId, payload: Payload) {
         self.world_mut().count("packets_retransmitted", 1);
-        self.trace_socket(id, |engine| format!("retransmits {}", engine.packet_name(payload)));
+        self.trace_socket(id, ConnectionChange::Retransmitted, Some(payload));
         self.transmit(id, payload);
     }
 
@@ -134,10 +135,11 @@ impl<'a> dyn Engine<'a> + '_ {
         let socket = self.socket(id);
         socket.reorder_buffer.insert(sequence, segment);
         if sequence > socket.next_to_deliver {
-            self.trace_socket(id, |engine| {
-                let name = engine.packet_name(Payload::Data(sequence, segment));
-                format!("{name} waits for earlier data")
-            });
+            self.trace_socket(
+                id,
+                ConnectionChange::OutOfOrder,
+                Some(Payload::Data(sequence, segment)),
+            );
         }
         self.establish(id);
         let now = self.now();
@@ -151,8 +153,7 @@ impl<'a> dyn Engine<'a> + '_ {
                 Segment::Keepalive => {}
                 Segment::Fin(event) => return self.receive_fin(id, event),
                 Segment::Message(message) if socket.state == State::Closing => {
-                    let text = "the receiver's end of the connection is closed";
-                    self.drop_parcel(message, DropReason::Refused, text);
+                    self.drop_parcel(message, DropClass::Refused, DropReason::ReceiverClosed);
                 }
                 Segment::Message(message) => {
                     socket.last_message = now;

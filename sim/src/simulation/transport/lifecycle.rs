@@ -3,9 +3,10 @@
 use super::packets::Payload;
 use super::socket::{Segment, Socket, SocketId, State, Timeout};
 use crate::protocol::{ConnectionEvent, NodeId};
+use crate::record::{CloseReason, ConnectionChange, DropReason};
 use crate::simulation::engine::Engine;
 use crate::simulation::event::Due;
-use crate::simulation::parcels::DropReason;
+use crate::simulation::parcels::DropClass;
 use crate::simulation::world::Tag;
 
 /// An event for a process, which is delivered once the transport's state is consistent.
@@ -30,7 +31,7 @@ impl<'a> dyn Engine<'a> + '_ {
             self.transport().attempts += 1;
             let number = self.transport().attempts;
             let id = self.add_socket(node, peer, number);
-            self.trace_socket(id, |_| "connecting".to_owned());
+            self.trace_socket(id, ConnectionChange::Connecting, None);
             self.transmit(id, Payload::Syn);
             id
         });
@@ -66,12 +67,12 @@ impl<'a> dyn Engine<'a> + '_ {
         let Socket { node: peer, peer: node, number, .. } = *self.socket(remote);
         let (id, replaced) = match self.current_socket(node, peer) {
             Some(id) if self.socket(id).remote.is_none() => {
-                self.trace_socket(id, |_| format!("merged into #{number} (simultaneous open)"));
+                self.trace_socket(id, ConnectionChange::Merged(number), None);
                 (id, None)
             }
             old => {
-                let text = "replaced by a new connection";
-                let replaced = old.and_then(|id| self.report(id, ConnectionEvent::Reset, text));
+                let change = ConnectionChange::Ended(CloseReason::Replaced);
+                let replaced = old.and_then(|id| self.report(id, ConnectionEvent::Reset, change));
                 (self.add_socket(node, peer, number), replaced)
             }
         };
@@ -91,7 +92,8 @@ impl<'a> dyn Engine<'a> + '_ {
         }
         (socket.state, socket.is_in_use) = (State::Established, true);
         (socket.waiting_since, socket.last_message) = (now, now);
-        let notification = self.report(id, ConnectionEvent::Established, "established");
+        let notification =
+            self.report(id, ConnectionEvent::Established, ConnectionChange::Established);
         self.resume_sending(id, usize::MAX);
         self.schedule_timeout(id);
         self.notify(notification);
@@ -99,7 +101,7 @@ impl<'a> dyn Engine<'a> + '_ {
 
     pub(in crate::simulation) fn disconnect(&mut self, node: NodeId, peer: NodeId) {
         if let Some(id) = self.current_socket(node, peer) {
-            self.trace_socket(id, |_| "closed".to_owned());
+            self.trace_socket(id, ConnectionChange::Closed, None);
             self.shut_down(id, ConnectionEvent::Closed);
         }
     }
@@ -114,7 +116,7 @@ impl<'a> dyn Engine<'a> + '_ {
     /// Discards the sockets of a host that lost power. Their peers are left half-open.
     pub(in crate::simulation) fn lose_sockets(&mut self, node: NodeId) {
         for id in self.sockets_of(node) {
-            self.remove_socket(id, DropReason::Down, "the host that buffered it lost power");
+            self.remove_socket(id, DropClass::Down, DropReason::PowerLoss);
         }
     }
 
@@ -127,7 +129,7 @@ impl<'a> dyn Engine<'a> + '_ {
     fn shut_down(&mut self, id: SocketId, event: ConnectionEvent) {
         match self.socket(id).state {
             State::Connecting => {
-                self.remove_socket(id, DropReason::Loss, "the sender abandoned the handshake");
+                self.remove_socket(id, DropClass::Loss, DropReason::HandshakeAbandoned);
             }
             State::Established => {
                 self.detach(id);
@@ -141,20 +143,20 @@ impl<'a> dyn Engine<'a> + '_ {
     pub(super) fn receive_fin(&mut self, id: SocketId, event: ConnectionEvent) {
         let remote = self.socket(id).remote;
         if let Some(remote) = remote.filter(|remote| self.try_socket(*remote).is_some()) {
-            self.remove_socket(remote, DropReason::Refused, "its connection was closed");
+            self.remove_socket(remote, DropClass::Refused, DropReason::ConnectionClosed);
         }
-        let text = match event {
-            ConnectionEvent::Reset => "reset because the peer's process died",
-            _ => "closed by the peer",
+        let reason = match event {
+            ConnectionEvent::Reset => CloseReason::PeerDied,
+            _ => CloseReason::ClosedByPeer,
         };
-        self.abort(id, event, DropReason::Refused, text);
+        self.abort(id, event, DropClass::Refused, reason);
     }
 
     /// Handles a reset packet.
     pub(super) fn reset(&mut self, id: SocketId) {
         let Some(socket) = self.try_socket(id) else { return };
         if socket.remote.is_some() {
-            return self.abort(id, ConnectionEvent::Reset, DropReason::Refused, "reset");
+            return self.abort(id, ConnectionEvent::Reset, DropClass::Refused, CloseReason::Reset);
         }
         let (node, backlog) = (socket.node, std::mem::take(&mut socket.backlog));
         let incarnation = self.node(node).incarnation();
@@ -163,10 +165,14 @@ impl<'a> dyn Engine<'a> + '_ {
             let Segment::Message(message) = segment else { continue };
             let at = self.world().parcels.address(message);
             refused.push((at, self.quote_parcel(message)));
-            self.drop_parcel(message, DropReason::Refused, "connection refused");
+            self.drop_parcel(
+                message,
+                DropClass::Refused,
+                DropReason::ConnectionEnded(CloseReason::Refused),
+            );
             self.world_mut().causes(|causes| causes.refuses(at));
         }
-        self.abort(id, ConnectionEvent::Refused, DropReason::Refused, "refused");
+        self.abort(id, ConnectionEvent::Refused, DropClass::Refused, CloseReason::Refused);
         for (at, quote) in refused {
             if !self.world().stopped {
                 self.refused(at, incarnation, quote);
@@ -198,14 +204,19 @@ impl<'a> dyn Engine<'a> + '_ {
         self.set_cause(row);
         match timeout {
             Timeout::Connect => {
-                self.abort(id, ConnectionEvent::ConnectTimeout, last_drop, "handshake timed out");
+                self.abort(
+                    id,
+                    ConnectionEvent::ConnectTimeout,
+                    last_drop,
+                    CloseReason::HandshakeTimeout,
+                );
             }
             Timeout::User => {
-                let text = "timed out with unacknowledged data";
-                self.abort(id, ConnectionEvent::TimedOut, last_drop, text);
+                self.abort(id, ConnectionEvent::TimedOut, last_drop, CloseReason::DataTimeout);
             }
             Timeout::Idle => {
-                let notification = self.report(id, ConnectionEvent::IdleTimeout, "idle timeout");
+                let change = ConnectionChange::Ended(CloseReason::IdleTimeout);
+                let notification = self.report(id, ConnectionEvent::IdleTimeout, change);
                 self.shut_down(id, ConnectionEvent::Closed);
                 self.notify(notification);
             }
@@ -214,9 +225,15 @@ impl<'a> dyn Engine<'a> + '_ {
     }
 
     /// Removes a socket and notifies its process.
-    fn abort(&mut self, id: SocketId, event: ConnectionEvent, reason: DropReason, text: &str) {
-        let notification = self.report(id, event, text);
-        self.remove_socket(id, reason, &format!("connection {text}"));
+    fn abort(
+        &mut self,
+        id: SocketId,
+        event: ConnectionEvent,
+        class: DropClass,
+        reason: CloseReason,
+    ) {
+        let notification = self.report(id, event, ConnectionChange::Ended(reason));
+        self.remove_socket(id, class, DropReason::ConnectionEnded(reason));
         self.notify(notification);
     }
 
@@ -229,7 +246,7 @@ impl<'a> dyn Engine<'a> + '_ {
     }
 
     /// Removes a socket and drops the messages that it buffers. Its packets stay in flight.
-    fn remove_socket(&mut self, id: SocketId, reason: DropReason, text: &str) {
+    fn remove_socket(&mut self, id: SocketId, class: DropClass, reason: DropReason) {
         self.detach(id);
         let transport = self.transport();
         let socket = transport.sockets[id.0].take().expect("the socket exists");
@@ -239,14 +256,19 @@ impl<'a> dyn Engine<'a> + '_ {
         let backlog = socket.backlog.values().map(|(segment, _)| segment);
         for segment in backlog.chain(socket.reorder_buffer.values()) {
             if let Segment::Message(message) = segment {
-                self.drop_parcel(*message, reason, text);
+                self.drop_parcel(*message, class, reason);
             }
         }
     }
 
     /// Traces an event. Returns a notification if the process is using the socket.
-    fn report(&mut self, id: SocketId, event: ConnectionEvent, text: &str) -> Option<Notification> {
-        self.trace_socket(id, |_| text.to_owned());
+    fn report(
+        &mut self,
+        id: SocketId,
+        event: ConnectionEvent,
+        change: ConnectionChange,
+    ) -> Option<Notification> {
+        self.trace_socket(id, change, None);
         let Socket { node, peer, row, is_in_use, .. } = *self.socket(id);
         let is_current = self.current_socket(node, peer) == Some(id);
         (is_current && is_in_use).then_some(Notification { node, peer, event, row })

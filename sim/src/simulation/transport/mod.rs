@@ -23,7 +23,7 @@ use super::links::Counters;
 use super::world::Words;
 use crate::plan::{Connections, Plan};
 use crate::protocol::NodeId;
-use crate::record::RowKind;
+use crate::record::{ConnectionChange, Detail, RowKind};
 
 /// All connections of a run.
 #[derive(Debug)]
@@ -91,16 +91,21 @@ impl<'a> dyn Engine<'a> + '_ {
     }
 
     /// Adds a trace row about a socket.
-    fn trace_socket(&mut self, id: SocketId, text: impl FnOnce(&Self) -> String) {
+    fn trace_socket(
+        &mut self,
+        id: SocketId,
+        change: ConnectionChange,
+        packet: Option<packets::Payload>,
+    ) {
         let Some(row) = self.world().tracer.as_ref().map(super::trace::Tracer::next) else {
             return;
         };
-        let text = text(self);
+        let packet = packet.map(|packet| self.packet_name(packet)).unwrap_or_default();
         let socket = self.socket(id);
         socket.row = Some(row);
         let Socket { node, peer, number, .. } = *socket;
-        self.world_mut().trace(RowKind::Note, Some(node), || {
-            format!("connection #{number}: {text} (peer {peer:?})")
-        });
+        let detail =
+            Detail::Connection { number, peer: self.world().name(peer).to_owned(), change };
+        self.world_mut().trace(RowKind::Note, Some(node), detail, &packet);
     }
 }

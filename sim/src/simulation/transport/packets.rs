@@ -3,9 +3,10 @@
 use super::Transport;
 use super::socket::{Segment, Socket, SocketId, State};
 use crate::protocol::{ConnectionEvent, NodeId};
+use crate::record::{ConnectionChange, DropReason};
 use crate::simulation::engine::Engine;
 use crate::simulation::network::{Address, Fate};
-use crate::simulation::parcels::{DropReason, Parcels};
+use crate::simulation::parcels::{DropClass, Parcels};
 use crate::time::{SimTime, Span};
 
 /// The size of a packet without a message: an IPv4 and a TCP header.
@@ -99,24 +100,22 @@ impl<'a> dyn Engine<'a> + '_ {
     pub(in crate::simulation) fn packet_lost(
         &mut self,
         number: u32,
+        class: DropClass,
         reason: DropReason,
-        text: &str,
     ) {
         let (_, packet) = self.take_packet(number);
         let id = packet.socket;
         if self.try_socket(id).is_none() {
             if let Some(message) = packet.payload.message() {
-                self.drop_parcel(message, reason, text);
+                self.drop_parcel(message, class, reason);
             }
             return;
         }
         if !matches!(packet.payload, Payload::Ack | Payload::Reset) {
-            self.socket(id).last_drop = reason;
+            self.socket(id).last_drop = class;
             let step = self.cause();
             self.set_cause(packet.cause);
-            self.trace_socket(id, |engine| {
-                format!("{} dropped in transit: {text}", engine.packet_name(packet.payload))
-            });
+            self.trace_socket(id, ConnectionChange::Dropped(reason), Some(packet.payload));
             self.set_cause(step);
         }
         if let Payload::Data(sequence, segment) = packet.payload {
@@ -129,7 +128,7 @@ impl<'a> dyn Engine<'a> + '_ {
         let host = self.world().parcels.address(number).to();
         let is_up = self.node(host).is_up();
         if !is_up && self.is_off(host) {
-            return self.packet_lost(number, DropReason::Down, "the receiver's host is down");
+            return self.packet_lost(number, DropClass::Down, DropReason::HostDown);
         }
         let (at, mut packet) = self.take_packet(number);
         let now = self.now();
@@ -172,7 +171,7 @@ impl<'a> dyn Engine<'a> + '_ {
     /// Answers a packet for which the host has no socket with a reset.
     fn reject(&mut self, at: Address, packet: Packet) {
         if let Some(message) = packet.payload.message() {
-            self.drop_parcel(message, DropReason::Refused, "the receiver has no such connection");
+            self.drop_parcel(message, DropClass::Refused, DropReason::NoConnection);
         }
         if self.try_socket(packet.socket).is_none() {
             return;

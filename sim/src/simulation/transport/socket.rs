@@ -4,7 +4,7 @@ use rehearsal_core::sorted::SortedMap;
 
 use crate::plan::Connections;
 use crate::protocol::{ConnectionEvent, NodeId};
-use crate::simulation::parcels::DropReason;
+use crate::simulation::parcels::DropClass;
 use crate::simulation::queue::Handle;
 use crate::time::{SimTime, Span};
 
@@ -64,7 +64,7 @@ pub(super) struct Socket {
     /// Consecutive retransmission timeouts.
     pub(super) backoff: u32,
     /// Why the latest packet was dropped. Messages lost to a timeout are counted under it.
-    pub(super) last_drop: DropReason,
+    pub(super) last_drop: DropClass,
     pub(super) round_trip: Span,
     pub(super) retransmit_timer: Option<Handle>,
 
@@ -95,7 +95,7 @@ impl Socket {
             backlog: SortedMap::new(),
             misses_ack: false,
             backoff: 0,
-            last_drop: DropReason::Loss,
+            last_drop: DropClass::Loss,
             round_trip: Span::ZERO,
             retransmit_timer: None,
             next_to_deliver: 0,

@@ -177,7 +177,7 @@ fn a_server_whose_disk_refuses_a_write_ends_itself() {
     assert_eq!(by_hand(&format!("{script}\n{forget}"), &[3]), ["leader_completeness"]);
     let plan = plan(raft(), &[3, 1], Vec::new());
     let said = said(&plan, script);
-    assert!(said.contains(&"n2 ends itself: the disk refused a write".to_owned()), "{said:?}");
+    assert!(said.contains(&"n2 exits: the disk refused a write".to_owned()), "{said:?}");
     assert!(said.last().unwrap().ends_with("the receiver is down"), "{said:?}");
 }
 

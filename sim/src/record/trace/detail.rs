@@ -1,0 +1,300 @@
+//! What a trace row records, as data. `render.rs` turns it into text.
+
+use serde::{Deserialize, Serialize};
+
+/// What happened in a trace row. The row's [payload](super::Row::payload) holds the part that only
+/// the protocol understands, such as a message, a timer or an operation.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Detail {
+    /// The kind and the payload describe the row completely.
+    #[default]
+    Plain,
+    /// A node boots for the first time. The payload lists the errors of its clock, if any.
+    Boot,
+    /// A node boots from its disk.
+    Restart {
+        /// The number of records on the disk.
+        records: u64,
+    },
+    /// The timer in the payload fires.
+    Timer,
+    /// The message in the payload arrives, but the node cannot process it yet.
+    Queued(Wait),
+    /// A message is dropped.
+    Drop {
+        /// The reason.
+        reason: DropReason,
+        /// Whether the network had created it by duplication.
+        is_duplicate: bool,
+    },
+    /// The network duplicates a message.
+    Duplicate,
+    /// A sender learns that its message was refused.
+    Refused(Option<Wait>),
+    /// An application calls the operation in the payload.
+    Call {
+        /// The ID of the call.
+        id: u64,
+        /// Why the node cannot process it yet.
+        wait: Option<Wait>,
+    },
+    /// A call ends. The payload is the result of a successful one.
+    Reply {
+        /// The ID of the call.
+        id: u64,
+        /// How it ended.
+        outcome: CallOutcome,
+    },
+    /// Writes become durable.
+    Synced {
+        /// The number of writes.
+        writes: u64,
+    },
+    /// A sync fails, and its writes are lost.
+    SyncFailed {
+        /// The number of writes.
+        writes: u64,
+    },
+    /// In a script, a node takes the role in the payload.
+    Status {
+        /// The node's epoch.
+        epoch: u64,
+    },
+    /// Something happens to a connection. The payload names the packet, if there is one.
+    Connection {
+        /// The number of the connection.
+        number: u64,
+        /// The name of the other end.
+        peer: String,
+        /// What happens.
+        change: ConnectionChange,
+    },
+    /// A fault of the row's node.
+    NodeFault(NodeFault),
+    /// A network, disk, processor or clock fault begins. The payload is its label.
+    FaultBegins(Box<FaultScope>),
+    /// Such a fault ends.
+    FaultEnds(Box<FaultScope>),
+    /// A fault's target matches no node.
+    NoTarget,
+    /// A script duplicates a message on a connection, which has no effect.
+    DuplicateDiscarded,
+    /// A property is violated. The payload is the violation's message.
+    Violation {
+        /// The name of the property.
+        property: String,
+    },
+}
+
+/// Why an input waits in a node's inbox.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Wait {
+    /// The node is paused.
+    Paused,
+    /// Its processor is busy.
+    Busy,
+}
+
+/// How a call ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum CallOutcome {
+    /// It succeeded.
+    Ok,
+    /// It failed and had no effect.
+    Failed,
+    /// It may or may not have had an effect.
+    Unknown,
+}
+
+/// Why a message or a packet was dropped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum DropReason {
+    /// Random loss, or a script's `drop`.
+    Lost,
+    /// It was sent across a partition.
+    Partition,
+    /// It was in flight when a partition began.
+    Severed,
+    /// Its link was cut.
+    LinkCut,
+    /// The topology has no route to the receiver.
+    NoRoute,
+    /// The queue of a link was full.
+    QueueFull,
+    /// The receiver's inbox was full.
+    InboxFull,
+    /// It was corrupted in transit.
+    Corrupt,
+    /// The receiver was down.
+    ReceiverDown,
+    /// The receiver's host was powered off.
+    HostDown,
+    /// The receiver's host refused it because the process was down.
+    ProcessDown,
+    /// A script refused it while its sender was down.
+    Refused,
+    /// The receiver did not know the connection.
+    NoConnection,
+    /// The receiver had closed its end of the connection.
+    ReceiverClosed,
+    /// It was in the buffer of a host that lost power.
+    PowerLoss,
+    /// The sender closed the connection during the handshake.
+    HandshakeAbandoned,
+    /// It was still buffered when both ends had closed the connection.
+    ConnectionClosed,
+    /// It was still buffered when the connection ended for this reason.
+    ConnectionEnded(CloseReason),
+}
+
+/// Why a connection ended without a request from its own node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum CloseReason {
+    /// The peer closed it.
+    ClosedByPeer,
+    /// The peer's process died.
+    PeerDied,
+    /// The peer's host reset it.
+    Reset,
+    /// The peer's host refused the handshake.
+    Refused,
+    /// The peer opened a new connection.
+    Replaced,
+    /// The handshake timed out.
+    HandshakeTimeout,
+    /// Data was not acknowledged in time.
+    DataTimeout,
+    /// It was idle for too long.
+    IdleTimeout,
+}
+
+/// What happens to a connection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum ConnectionChange {
+    /// The handshake begins.
+    Connecting,
+    /// The handshake completes.
+    Established,
+    /// A simultaneous open merges it into the connection with this number.
+    Merged(u64),
+    /// Its node closes it.
+    Closed,
+    /// It ends for another reason.
+    Ended(CloseReason),
+    /// A packet is retransmitted.
+    Retransmitted,
+    /// A packet arrives before an earlier one.
+    OutOfOrder,
+    /// A packet is dropped.
+    Dropped(DropReason),
+}
+
+/// A fault that affects one node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum NodeFault {
+    /// The process crashes.
+    Crash(UnsyncedWrites),
+    /// The process exits. The payload is its reason.
+    Exit(UnsyncedWrites),
+    /// The process begins to start. The payload is how long that takes.
+    ColdStart,
+    /// The process is paused.
+    Pause,
+    /// The process resumes.
+    Resume,
+    /// The node's links begin to hold messages back.
+    Clog,
+    /// They release the messages.
+    Unclog,
+    /// This many durable records become unreadable.
+    BitRot(u64),
+    /// The disk loses all its records, which were this many.
+    Wipe(u64),
+    /// The next write will overwrite another record.
+    MisdirectedWrite,
+    /// This many records are unreadable during one boot.
+    ReadError(u64),
+}
+
+/// What became of the writes that were in progress when a process died.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct UnsyncedWrites {
+    /// The number of lost writes.
+    pub lost: u64,
+    /// The number that reached the disk nevertheless.
+    pub kept: u64,
+    /// Whether the first lost write is torn.
+    pub is_torn: bool,
+}
+
+/// The kind and the targets of a network, disk, processor or clock fault.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct FaultScope {
+    /// The kind.
+    pub kind: FaultType,
+    /// The names of the affected nodes, or of the places of a cut link. Empty for the whole network.
+    pub targets: Vec<String>,
+    /// The size of a clock error or a processor slowdown, with its unit.
+    pub amount: Option<String>,
+}
+
+/// The kind of a network, disk, processor or clock fault.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum FaultType {
+    /// A partition of any shape, or cut links.
+    Partition,
+    /// Independent message loss.
+    Loss,
+    /// Message loss in bursts.
+    BurstLoss,
+    /// Message duplication.
+    Duplication,
+    /// Message corruption.
+    Corruption,
+    /// A different latency.
+    Latency,
+    /// A bandwidth limit.
+    Bandwidth,
+    /// Links hold messages back.
+    Clog,
+    /// Nodes are clogged and unclogged in random order.
+    Swizzle,
+    /// Syncs do not complete.
+    DiskStall,
+    /// Syncs take longer.
+    DiskSlow,
+    /// Disks are full.
+    DiskFull,
+    /// Writes fail.
+    WriteErrors,
+    /// Reads fail.
+    ReadErrors,
+    /// Processors take longer for each input.
+    SlowProcessor,
+    /// Processes crash repeatedly.
+    CrashLoop,
+    /// Wall clocks jump, permanently or until the fault ends.
+    ClockOffset,
+    /// Clocks run faster or slower.
+    ClockDrift,
+    /// Wall clocks stop.
+    ClockFreeze,
+}
