@@ -3,7 +3,7 @@
 import type { Layout } from "./layout";
 import { reserve, type Bounds } from "./overlap";
 import type { Operation, Trace } from "./trace";
-import { abbreviate } from "./wording";
+import { abbreviate, withoutLabel } from "./labels";
 import { escape, px } from "./words";
 
 /** For each operation the column beside its lane: the first that is free. */
@@ -58,7 +58,7 @@ export function boxes(trace: Trace, layout: Layout, taken: Bounds[]): string {
         `<rect class="operation ${operation.outcome}" x="${px(x)}" y="${px(y1)}" width="${px(Math.max(1, wide - (wide > 3 ? 1.5 : 0.3)))}" ` +
         `height="${px(Math.max(1.5, y2 - y1))}" rx="${wide > 5 ? 2 : 0}"/>`;
       if (most > 1 || y2 - y1 < scene.font * 1.3) return box;
-      const text = abbreviate(trace.text(operation.called).replace(/^call \d+: /, ""), (wide - 6) / (scene.font * 0.47));
+      const text = abbreviate(withoutLabel(trace.text(operation.called)), (wide - 6) / (scene.font * 0.47));
       if (text.endsWith("…") || !reserve(taken, [x, y1, x + wide, y1 + scene.font * 1.3])) return box;
       return `${box}<text class="call" x="${px(x + 5)}" y="${px(y1 + scene.font)}" font-size="${px(scene.font * 0.8)}">${escape(text)}</text>`;
     })

@@ -13,7 +13,6 @@ import { ringPanel } from "./ring";
 import { told1 } from "./diagram";
 import { Health, type Trace } from "./trace";
 import { Kind } from "./unpack";
-import { displayText } from "./wording";
 import { epochClass, escape, instant, px, width } from "./words";
 
 export function cluster(trace: Trace, scene: Scene, size: number, selected: number): string {
@@ -106,7 +105,7 @@ function disc(trace: Trace, scene: Scene, spot: Spot, name: Name | undefined, se
 function countdown(trace: Trace, scene: Scene, { node, x, y, r }: Spot, isUp: boolean): string {
   const timer = isUp && r > scene.font ? trace.nextTimer(node, scene.row, scene.now) : undefined;
   if (!timer || timer.left <= 0) return "";
-  const rings = `${displayText(trace, timer.row)} at ${instant(trace.c.time[timer.row]!)}`;
+  const rings = `${trace.text(timer.row)} at ${instant(trace.c.time[timer.row]!)}`;
   return (
     `<circle class="countdown" cx="${px(x)}" cy="${px(y)}" r="${px(r + 5)}" pathLength="100" stroke-dasharray="${px(timer.left * 100)} 100" ` +
     `transform="rotate(-90 ${px(x)} ${px(y)})"><title>${escape(rings)}</title></circle>`

@@ -4,7 +4,7 @@ import { edges, inWords } from "./shapes";
 import { MOST_CAUSES, sentence, why } from "./story";
 import { isDeclared } from "./summary";
 import { Health, type Trace } from "./trace";
-import { abbreviate, fieldLabel } from "./wording";
+import { abbreviate, fieldLabel } from "./labels";
 import { escape, instant, shorten } from "./words";
 
 export function happened(trace: Trace, row: number): string {

@@ -6,8 +6,8 @@ import { wrongClocks } from "./clocks";
 import { reserve, type Bounds } from "./overlap";
 import { MOST_CAUSES, story, why } from "./story";
 import { Health, type Fault, type Standing, type Trace } from "./trace";
-import { Kind } from "./unpack";
-import { abbreviate } from "./wording";
+import { Flag, Kind } from "./unpack";
+import { abbreviate } from "./labels";
 import { epochClass, escape, instant, px, roundStep, shorten, shortName, width } from "./words";
 
 /** So many messages can be read: they tell more than their kind. */
@@ -322,8 +322,8 @@ function labels(trace: Trace, layout: Layout, taken: Bounds[]): string {
   const known = new Map<string, number>();
   let drawn = "";
   const why = (copy: number) => {
-    const text = trace.text(c.ended[copy]!).replace(/^the copy: /, "");
-    return /down/.test(text) ? "receiver down" : shorten(text.replace(/ by a partition$/, ""), 18);
+    const row = c.ended[copy]!;
+    return trace.is(row, Flag.ReceiverDown) ? "receiver down" : trace.is(row, Flag.CutOff) ? "cut off" : shorten(trace.text(row), 18);
   };
   const few = layout.lines.length <= MOST_READ;
   for (const line of layout.lines) {

@@ -2,10 +2,7 @@
 
 import { endOfStep } from "./moves";
 import type { Field, Trace } from "./trace";
-import { Kind } from "./unpack";
-
-const DISK_DAMAGE = /^has bit rot|^has its disk wiped|^will write its next record/;
-const LOST_WRITES = /, losing \d+ writes? that/;
+import { Flag, Kind } from "./unpack";
 
 /**
  * A crashed node's fields at the last point up to which all its writes were synced.
@@ -21,14 +18,14 @@ export function syncedFields(trace: Trace, node: number, cursor: number): Field[
     if (c.node[row] !== node) continue;
     if (c.kind[row] === Kind.Boot) boot = row;
     else if (c.kind[row] === Kind.Fault) {
-      if (DISK_DAMAGE.test(trace.text(row))) return [];
-      lostWrites ||= LOST_WRITES.test(trace.text(row));
+      if (trace.is(row, Flag.DamagesDisk)) return [];
+      lostWrites ||= trace.is(row, Flag.LosesWrites);
     } else if (c.kind[row] === Kind.Sync) {
-      if (c.patterns[c.pattern[row]].startsWith("refuses")) [lostWrites, syncs] = [true, []];
+      if (trace.is(row, Flag.Failed)) [lostWrites, syncs] = [true, []];
       else if (syncs.length < 2) syncs.push(row);
     }
   }
-  if (syncs.length === 0) return /with [1-9]\d* records? on disk/.test(trace.text(boot)) ? trace.fields(node, endOfStep(trace, boot)) : [];
+  if (syncs.length === 0) return trace.is(boot, Flag.Recovered) ? trace.fields(node, endOfStep(trace, boot)) : [];
   if (!lostWrites) return trace.fields(node, cursor);
   // A sync covers the writes issued before it began: at its first write, or when the previous sync ended.
   const [last, previous = -1] = syncs;

@@ -1,8 +1,8 @@
 // A run in sentences: its turning points, and why something happened.
 
 import { Health, type Trace } from "./trace";
-import { Kind } from "./unpack";
-import { displayText, fieldLabel, payload } from "./wording";
+import { Flag, Kind } from "./unpack";
+import { fieldLabel, payload } from "./labels";
 import { instant } from "./words";
 
 /** A turning point. */
@@ -24,9 +24,7 @@ function all(trace: Trace): Event[] {
   const found: Event[] = [];
   const add = (kind: Event["kind"], time: number, row: number, text: string) => found.push({ time, row, kind, text });
   for (const { row, time } of trace.faults) {
-    const node = trace.c.node[row]!;
-    const text = node < 0 ? trace.text(row) : `${trace.name(node)} ${trace.text(row)}`;
-    const kind = /heals|as before|goes? on|no more/.test(text) ? "heals" : /crash|dies|exits|cut|wiped|stands still/.test(text) ? "harm" : "strain";
+    const kind = trace.is(row, Flag.Ends) ? "heals" : trace.is(row, Flag.Outage) ? "harm" : "strain";
     add(kind, time, row, sentence(trace, row));
   }
   for (const { row, time, text } of trace.violations) add("violation", time, row, text);
@@ -63,7 +61,7 @@ export function story(trace: Trace, from: number, to: number, most: number): Eve
 export function sentence(trace: Trace, row: number): string {
   const c = trace.c;
   const node = trace.name(c.node[row]!);
-  const text = displayText(trace, row);
+  const text = trace.text(row);
   const copy = c.copy[row]!;
   const message = copy < 0 ? "" : c.messages[c.message[copy]!]!;
   const peer = copy < 0 ? "" : trace.name(c.node[row] === c.sender[copy] ? c.receiver[copy]! : c.sender[copy]!);

@@ -1,7 +1,7 @@
 // A run, as the views see it: its trace and the facts of its record, with the questions one asks.
 
-import { Columns, Kind, textOf, unpack } from "./unpack";
-import { epochName } from "./wording";
+import { Columns, Flag, Kind, textOf, unpack } from "./unpack";
+import { epochName } from "./labels";
 import { namePrefix } from "./words";
 
 /** What the record tells beside the trace; `reports/src/replay/mod.rs` writes it. */
@@ -151,7 +151,7 @@ export class Trace {
           this.matters(cause);
           break;
         case Kind.Call: {
-          const id = c.numbers[c.from[row]!]!;
+          const id = c.calls.get(row)!;
           const operation: Operation = { id, node: c.node[row]!, called: row, ended: -1, outcome: "open" };
           this.operations.push(operation);
           open.set(id, operation);
@@ -203,12 +203,11 @@ export class Trace {
   }
 
   private close(open: Map<number, Operation>, row: number): void {
-    const operation = open.get(this.c.numbers[this.c.from[row]!]!);
+    const operation = open.get(this.c.calls.get(row)!);
     if (!operation) return;
     open.delete(operation.id);
     operation.ended = row;
-    const said = this.c.patterns[this.c.pattern[row]!]!;
-    operation.outcome = said.includes("failed, without") ? "failed" : said.includes("nobody knows") ? "unknown" : "ok";
+    operation.outcome = this.is(row, Flag.Failed) ? "failed" : this.is(row, Flag.Unknown) ? "unknown" : "ok";
   }
 
   private addChanges(row: number): void {
@@ -226,6 +225,11 @@ export class Trace {
 
   name(node: number): string {
     return this.facts.nodes[node]?.name ?? "the network";
+  }
+
+  /** Whether a row has a flag. */
+  is(row: number, flag: Flag): boolean {
+    return ((this.c.flags[row] ?? 0) & flag) !== 0;
   }
 
   text(row: number): string {

@@ -29,6 +29,16 @@ class Reader {
     return new Reader(this.bytes.subarray(this.at - length, this.at));
   }
 
+  /** Splits the numbers into equally long columns. */
+  columns(count: number): Reader[] {
+    const length = this.bytes.reduce((sum, byte) => sum + (byte < 0x80 ? 1 : 0), 0) / count;
+    return Array.from({ length: count }, () => {
+      const start = this.at;
+      for (let i = 0; i < length; i++) this.unsigned();
+      return new Reader(this.bytes.subarray(start, this.at));
+    });
+  }
+
   text(): string {
     return new TextDecoder().decode(this.part().bytes);
   }
@@ -42,7 +52,8 @@ class Words {
   readonly name: string;
   private readonly first: number;
   private readonly counts: number[] = [];
-  private readonly numbers: Reader[] = [];
+  /** For each pattern, a reader for each position of a number. */
+  private readonly numbers: Reader[][] = [];
   /** For each pattern the last numbers of each node, the first of which is nobody. */
   private readonly last: Float64Array[][] = [];
   private readonly says: Reader;
@@ -57,7 +68,7 @@ class Words {
       this.counts.push(pattern.split(NUMBER).length - 1);
       this.last.push([]);
     }
-    for (let i = 0; i < count; i++) this.numbers.push(from.part());
+    for (let i = 0; i < count; i++) this.numbers.push(from.part().columns(this.counts[i]!));
     this.says = from.part();
   }
 
@@ -69,7 +80,7 @@ class Words {
       const lasts = this.last[which]!;
       const last = (lasts[node + 1] ??= new Float64Array(count));
       const numbers = this.numbers[which]!;
-      for (let i = 0; i < count; i++) into[at + i] = last[i]! += numbers.signed();
+      for (let i = 0; i < count; i++) into[at + i] = last[i]! += numbers[i]!.signed();
     }
     return this.first + which;
   }
@@ -93,6 +104,11 @@ export interface Columns {
   /** Of texts, the pattern and the place of the first number; of views, the first change. */
   pattern: Int32Array;
   from: Int32Array;
+  /** The `Flag` bits of each row. */
+  flags: Uint16Array;
+  /** The call ID of each call and reply, by row. */
+  calls: Map<number, number>;
+  clocks: ClockChange[];
 
   copies: number;
   sender: Int32Array;
@@ -136,6 +152,33 @@ export const enum Kind {
   View,
 }
 
+/** Facts about a row, from `reports/src/replay/details.rs`. Code tests these and never the row's text. */
+export const enum Flag {
+  Failed = 1,
+  Unknown = 2,
+  Recovered = 4,
+  Outage = 8,
+  Ends = 16,
+  LosesWrites = 32,
+  DamagesDisk = 64,
+  ReceiverDown = 128,
+  CutOff = 256,
+}
+
+/** The kinds of rows that have flags. */
+export const FLAGGED: ReadonlySet<Kind> = new Set([Kind.Boot, Kind.Drop, Kind.Reply, Kind.Sync, Kind.Fault]);
+
+/** Clocks get an error, or lose one. */
+export interface ClockChange {
+  row: number;
+  /** Node names; empty for the node of the row. */
+  nodes: string[];
+  /** `null` for an error that the clock has from the start. */
+  fault: string | null;
+  /** The error with its unit; `null` where the fault ends. */
+  error: string | null;
+}
+
 /** A text of the trace. */
 export function textOf(columns: Columns, pattern: number, from: number): string {
   if (pattern < 0) return "";
@@ -169,6 +212,7 @@ export function unpack(bytes: Uint8Array): Columns {
     return all;
   };
   const [rowsSay, messagesSay, fieldsSay] = [words(), words(), words()];
+  const [flags, calls] = [part(), part()];
 
   const empty = () => new Int32Array(rows).fill(-1);
   const c: Columns = {
@@ -181,6 +225,9 @@ export function unpack(bytes: Uint8Array): Columns {
     copy: empty(),
     pattern: empty(),
     from: empty(),
+    flags: new Uint16Array(rows),
+    calls: new Map(),
+    clocks: JSON.parse(from.text()) as ClockChange[],
     copies: 0,
     sender: empty(),
     receiver: empty(),
@@ -234,7 +281,7 @@ export function unpack(bytes: Uint8Array): Columns {
     return copy;
   };
 
-  let [time, node, cause] = [0, -1, -1];
+  let [time, node, cause, call] = [0, -1, -1, 0];
   for (let row = 0; row < rows; row++) {
     const head = heads[row]!;
     const kind = (c.kind[row] = head >> 4);
@@ -245,6 +292,8 @@ export function unpack(bytes: Uint8Array): Columns {
     c.time[row] = time * unit;
     c.node[row] = node;
     c.cause[row] = cause;
+    if (FLAGGED.has(kind)) c.flags[row] = flags.unsigned();
+    if (kind === Kind.Call || kind === Kind.Reply) c.calls.set(row, (call += calls.signed()));
     switch (kind) {
       case Kind.Deliver:
       case Kind.Drop: {

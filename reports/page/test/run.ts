@@ -2,7 +2,7 @@
 
 import type { Facts, Form } from "../src/trace";
 import { Trace } from "../src/trace";
-import { Kind } from "../src/unpack";
+import { type ClockChange, FLAGGED, Kind } from "../src/unpack";
 
 class Writer {
   readonly bytes: number[] = [];
@@ -27,7 +27,7 @@ class Writer {
 }
 
 class Words {
-  private readonly patterns: { text: string; numbers: Writer; last: Map<number, number[]> }[] = [];
+  private readonly patterns: { text: string; numbers: Writer[]; last: Map<number, number[]> }[] = [];
   private readonly says = new Writer();
 
   constructor(private readonly name: string) {}
@@ -36,11 +36,11 @@ class Words {
     const numbers = (text.match(/\d+/g) ?? []).map(Number);
     const pattern = text.replace(/\d+/g, "\u0001");
     let place = this.patterns.findIndex((known) => known.text === pattern);
-    if (place < 0) place = this.patterns.push({ text: pattern, numbers: new Writer(), last: new Map() }) - 1;
+    if (place < 0) place = this.patterns.push({ text: pattern, numbers: numbers.map(() => new Writer()), last: new Map() }) - 1;
     this.says.unsigned(place);
     const known = this.patterns[place]!;
     const last = known.last.get(node) ?? numbers.map(() => 0);
-    numbers.forEach((number, i) => known.numbers.signed(number - last[i]!));
+    numbers.forEach((number, i) => known.numbers[i]!.signed(number - last[i]!));
     known.last.set(node, numbers);
     return numbers.length;
   }
@@ -49,7 +49,7 @@ class Words {
     to.text(this.name);
     to.unsigned(this.patterns.length);
     for (const { text } of this.patterns) to.text(text);
-    for (const { numbers } of this.patterns) to.part(numbers.bytes);
+    for (const { numbers } of this.patterns) to.part(numbers.flatMap(({ bytes }) => bytes));
     to.part(this.says.bytes);
   }
 }
@@ -73,6 +73,10 @@ export class Run {
   private readonly fields: [string, Words][] = [];
   private readonly underWay: Sent[] = [];
   private readonly counted = new Map<string, number>();
+  private readonly flags: number[] = [];
+  private readonly calls = new Writer();
+  private lastCall = 0;
+  readonly clocks: ClockChange[] = [];
   readonly facts: Facts;
 
   constructor(names: string[], title = "A run") {
@@ -91,6 +95,7 @@ export class Run {
     if (later) times.unsigned(later);
     if (!same) nodes.unsigned(node + 1);
     if (cause >= 0) causes.unsigned(this.rows - cause);
+    if (FLAGGED.has(kind)) this.flags.push(0);
     this.last = { time, node };
     this.facts.end_ns = time * 1_000;
     return this.rows++;
@@ -105,7 +110,18 @@ export class Run {
   say(kind: Kind, time: number, node: number, text: string, cause = -1): number {
     const row = this.head(kind, time, node, cause);
     this.numbers += this.rowsSay[kind]!.say(node, text);
+    if (kind === Kind.Call || kind === Kind.Reply) {
+      // The first number of the text serves as the call's ID.
+      const id = Number(/\d+/.exec(text)?.[0] ?? 0);
+      this.calls.signed(id - this.lastCall);
+      this.lastCall = id;
+    }
     return row;
+  }
+
+  /** Sets the flags of the latest row that can have some. */
+  flag(flags: number): void {
+    this.flags[this.flags.length - 1] = flags;
   }
 
   private copy(node: number, peer: number, kind: string): number {
@@ -182,6 +198,11 @@ export class Run {
       out.unsigned(words.length);
       for (const of of words) of.write(out);
     }
+    const flags = new Writer();
+    for (const bits of this.flags) flags.unsigned(bits);
+    out.part(flags.bytes);
+    out.part(this.calls.bytes);
+    out.text(JSON.stringify(this.clocks));
     return Uint8Array.from(out.bytes);
   }
 

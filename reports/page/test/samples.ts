@@ -4,7 +4,7 @@
 import type { Scene } from "../src/layout";
 import { opening } from "../src/moves";
 import type { Trace } from "../src/trace";
-import { Kind } from "../src/unpack";
+import { Flag, Kind } from "../src/unpack";
 import { Run } from "./run";
 
 export const [N1, N2, N3, CLIENT] = [0, 1, 2, 3] as const;
@@ -16,7 +16,7 @@ export function leaderCrash(title = "The leader crashes"): Run {
   // Enough heartbeats that they count as such; none changes anything.
   for (let beat = 0; beat < 60; beat++) {
     const time = 100 + beat * 100;
-    const timer = run.say(Kind.Timer, time, N1, "timer Heartbeat rings");
+    const timer = run.say(Kind.Timer, time, N1, "timer Heartbeat fires");
     const sent = [N2, N3].map((to) => run.send(time, N1, to, "AppendEntries", "entries=[]", timer));
     for (const row of sent) run.deliver(time + 50, row);
   }
@@ -25,14 +25,17 @@ export function leaderCrash(title = "The leader crashes"): Run {
   const lost = run.send(9_500, N1, N3, "AppendEntries", "entries=[]");
   run.drop(9_500, lost, "lost");
   run.say(Kind.Fault, 10_000, N1, "crashes");
+  run.flag(Flag.Outage);
   run.stand(10_000, N1, 1, "", 0);
   run.facts.faults.push({ kind: "crash", label: "n1", from: 1e7, to: null, nodes: [N1] });
   run.drop(10_200, first, "the receiver is down");
-  const timer = run.say(Kind.Timer, 15_000, N2, "timer Election rings");
+  run.flag(Flag.ReceiverDown);
+  const timer = run.say(Kind.Timer, 15_000, N2, "timer Election fires");
   run.stand(15_000, N2, 0, "candidate", 2);
   run.view(15_000, N2, { rank: "candidate", current_term: "2" }, timer);
   const votes = [N1, N3].map((to) => run.send(15_000, N2, to, "RequestVote", "term=2", timer));
   run.drop(15_400, votes[0]!, "the receiver is down");
+  run.flag(Flag.ReceiverDown);
   const asked = run.deliver(15_500, votes[1]!);
   const reply = run.send(15_500, N3, N2, "VoteReply", "granted", asked);
   const elected = run.deliver(16_000, reply);
@@ -43,7 +46,7 @@ export function leaderCrash(title = "The leader crashes"): Run {
   run.say(Kind.Note, 17_500, N2, "Committed up to 4", got);
   const answer = run.send(17_500, N2, CLIENT, "Response", "ok", got);
   const copy = run.duplicate(17_500, answer, "Response");
-  run.say(Kind.Reply, 18_000, CLIENT, "call 7 ends: ok", run.deliver(18_000, answer));
+  run.say(Kind.Reply, 18_000, CLIENT, "call 7 returns ok", run.deliver(18_000, answer));
   run.deliver(18_100, copy);
   run.send(19_000, N2, N3, "AppendEntries", "entries=[]");
   return run;

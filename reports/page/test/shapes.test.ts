@@ -88,17 +88,17 @@ test("a graph goes from left to right and tells what holds it up", () => {
 
 test("lanes tell how clocks are wrong, and until when", () => {
   const run = new Run(["n1", "n2"]);
-  run.say(Kind.Boot, 0, 0, "boots with a clock that is wrong: by 200ppm");
-  run.say(Kind.Fault, 1_000, -1, "the clock of n1 n2 is wrong: by -80ms");
-  run.say(Kind.Fault, 2_000, -1, "clock-offset of n1 n2 ends");
-  run.say(Kind.Fault, 3_000, -1, "the clock of n2 is wrong: stands still");
+  run.clocks.push({ row: run.say(Kind.Boot, 0, 0, ""), nodes: [], fault: null, error: "200ppm" });
+  run.clocks.push({ row: run.say(Kind.Fault, 1_000, -1, ""), nodes: ["n1", "n2"], fault: "clock_offset", error: "-80ms" });
+  run.clocks.push({ row: run.say(Kind.Fault, 2_000, -1, ""), nodes: ["n1", "n2"], fault: "clock_offset", error: null });
+  run.clocks.push({ row: run.say(Kind.Fault, 3_000, -1, ""), nodes: ["n2"], fault: "clock_freeze", error: "frozen" });
   const trace = run.trace();
   const told = wrongClocks(trace).map((all) => all.map(({ how }) => how));
-  assert.deepEqual(told, [["+200 ppm", "+200 ppm, −80 ms", "+200 ppm"], ["−80 ms", "", "stands still"]]);
+  assert.deepEqual(told, [["+200 ppm", "+200 ppm, −80 ms", "+200 ppm"], ["−80 ms", "", "frozen"]]);
   const svg = diagram(trace, layOut(trace, scene(trace, { from: 0, to: trace.end + 1 })));
   assert.equal(count(svg, /class="clock"/g), 6);
   const fast = new Run(["n1"]);
-  fast.say(Kind.Boot, 0, 0, "boots with a clock that is wrong: by -100000ppm");
+  fast.clocks.push({ row: fast.say(Kind.Boot, 0, 0, ""), nodes: [], fault: null, error: "-100000ppm" });
   assert.equal(wrongClocks(fast.trace())[0]![0]!.how, "−10 %");
 });
 

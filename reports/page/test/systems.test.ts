@@ -10,10 +10,10 @@ import { diagram } from "../src/diagram";
 import { syncedFields } from "../src/durable";
 import { help, landmarks } from "../src/landmarks";
 import { layOut, type Scene } from "../src/layout";
-import { sentence } from "../src/story";
+import { story } from "../src/story";
 import { summary } from "../src/summary";
 import { Health, type Trace } from "../src/trace";
-import { Kind } from "../src/unpack";
+import { Flag, Kind } from "../src/unpack";
 import { Run } from "./run";
 import { leaderCrash, scene } from "./samples";
 
@@ -22,8 +22,9 @@ function atEnd(run: Run): [Trace, Scene] {
   return [trace, scene(trace, { from: 0, to: trace.end + 1, row: run.rows - 1, now: trace.end })];
 }
 
-function crash(run: Run, time: number, node: number, text = "crashes"): Run {
-  run.say(Kind.Fault, time, node, text);
+function crash(run: Run, time: number, node: number, flags = 0): Run {
+  run.say(Kind.Fault, time, node, "crashes");
+  run.flag(Flag.Outage | flags);
   run.stand(time, node, Health.Down, "", 0);
   return run;
 }
@@ -45,7 +46,7 @@ test("a declared landmark marks changes, but not values restored by a restart or
   const show = (node: number, value: string | null, cause = -1): number => run.view(run.rows, node, { "landmark::checkpoint": value }, cause);
   show(0, "0");
   const first = show(0, "1");
-  show(0, "1", run.say(Kind.Boot, run.rows, 0, "boots again"));
+  show(0, "1", run.say(Kind.Boot, run.rows, 0, "restarts"));
   show(0, null);
   show(1, "1");
   const second = show(1, "2");
@@ -83,10 +84,11 @@ function server(steps: string): Run {
   let [synced, syncing] = [0, 0];
   for (const step of steps) {
     if (step === "a") {
-      appends.push(run.say(Kind.Timer, run.rows, 0, "timer Append rings"));
+      appends.push(run.say(Kind.Timer, run.rows, 0, "timer Append fires"));
       run.view(run.rows, 0, { rank: "leader", log: `1..${appends.length}, 0 committed`, entries: "of term 2" }, appends.at(-1));
     } else {
-      run.say(Kind.Sync, run.rows, 0, step === "s" ? "1 write is durable" : "refuses 1 write, which is lost", appends[synced]);
+      run.say(Kind.Sync, run.rows, 0, "", appends[synced]);
+      if (step === "f") run.flag(Flag.Failed);
       synced = syncing;
     }
     if (synced === syncing) syncing = appends.length;
@@ -97,7 +99,7 @@ function server(steps: string): Run {
 const entries = (run: Run): number => cluster(...atEnd(run), 400, 0).split('class="cell ').length - 1;
 
 test("a crashed server shows its synced entries only", () => {
-  const lossy = "crashes, losing 1 write that was not durable";
+  const lossy = Flag.LosesWrites;
   assert.equal(entries(crash(server("asas"), 99, 0)), 2);
   assert.equal(entries(crash(server("asa"), 99, 0, lossy)), 1);
   assert.equal(entries(crash(server("aas"), 99, 0, lossy)), 1, "entry 2 was written during the sync");
@@ -117,6 +119,7 @@ test("a crashed server that is far behind shows where its log ends", () => {
 test("a wiped disk shows no log", () => {
   const run = crash(server("as"), 99, 0);
   const wipe = run.say(Kind.Fault, 100, 0, "has its disk wiped, with 1 record");
+  run.flag(Flag.Outage | Flag.DamagesDisk);
   assert.notDeepEqual(syncedFields(run.trace(), 0, wipe - 1), []);
   assert.equal(entries(run), 0);
 });
@@ -138,8 +141,11 @@ test("a message's label shows what it carries", () => {
   assert.ok(diagram(trace, layOut(trace, end)).includes(`>${promise}<`));
 });
 
-test("the engine's phrases are reworded, and a protocol's are not", () => {
+test("the class of a fault depends on its flags, and not on its text", () => {
   const run = new Run(["n1"]);
-  const rows = [Kind.Fault, Kind.Note].map((kind) => run.say(kind, 0, 0, "stands still"));
-  assert.deepEqual(rows.map((row) => sentence(run.trace(), row)), ["n1 is paused", "n1 stands still"]);
+  for (const flags of [Flag.Outage, Flag.Ends, 0]) {
+    run.say(Kind.Fault, run.rows, 0, "crashes");
+    run.flag(flags);
+  }
+  assert.deepEqual(story(run.trace(), 0, 1e9, 9).map(({ kind }) => kind), ["harm", "heals", "strain"]);
 });

@@ -24,7 +24,7 @@ test("a trace comes back as it was written", () => {
 test("the timer that rings next is known from when it is set", () => {
   const run = leaderCrash();
   const set = run.say(Kind.Note, 20_000, N2, "sets a timer");
-  const rings = run.say(Kind.Timer, 30_000, N2, "timer Heartbeat rings", set);
+  const rings = run.say(Kind.Timer, 30_000, N2, "timer Heartbeat fires", set);
   const trace = run.trace();
   assert.deepEqual(trace.nextTimer(N2, set, 2.5e7), { row: rings, left: 0.5 });
   assert.equal(trace.nextTimer(N2, set - 1, 1.9e7), undefined);
@@ -97,7 +97,7 @@ test("a page opens where something went wrong", () => {
   const { from, to, row } = broken(trace, trace.violations[0]!);
   assert.ok(row === waits && from < 1.9e7 && to > 6e7, JSON.stringify({ from, to }));
   const caused = leaderCrash();
-  const step = caused.say(Kind.Violation, 60_000, N2, "two leaders", caused.say(Kind.Timer, 59_000, N2, "timer Election rings"));
+  const step = caused.say(Kind.Violation, 60_000, N2, "two leaders", caused.say(Kind.Timer, 59_000, N2, "timer Election fires"));
   assert.equal(opening(caused.trace()).row, step);
 });
 
@@ -106,7 +106,7 @@ test("of several rows of one instant, a node leads from the one in which it was 
   run.stand(0, 0, 0, "follower", 1);
   run.view(0, 0, { rank: "follower", votes: "0" }, run.say(Kind.Boot, 0, 0, "boots"));
   run.stand(5, 0, 0, "candidate", 2);
-  run.view(5, 0, { rank: "candidate", votes: "1" }, run.say(Kind.Timer, 5, 0, "timer Election rings"));
+  run.view(5, 0, { rank: "candidate", votes: "1" }, run.say(Kind.Timer, 5, 0, "timer Election fires"));
   const vote = run.view(9, 0, { votes: "2" }, run.say(Kind.Timer, 9, 0, "a vote"));
   const elected = run.view(9, 0, { rank: "leader" }, run.say(Kind.Timer, 9, 0, "a vote"));
   run.stand(9, 0, 0, "leader", 2);

@@ -6,7 +6,12 @@ use flate2::Compression;
 use flate2::write::DeflateEncoder;
 
 /// Seven bits a byte, the lowest first; all but the last byte have the eighth set.
-pub(super) fn put_unsigned(out: &mut Vec<u8>, mut number: u64) {
+#[inline(always)]
+pub(super) fn put_unsigned(out: &mut Vec<u8>, number: u64) {
+    if number < 0x80 { out.push(number.to_le_bytes()[0]) } else { put_long(out, number) }
+}
+
+fn put_long(out: &mut Vec<u8>, mut number: u64) {
     while number >= 0x80 {
         out.push(number.to_le_bytes()[0] | 0x80);
         number >>= 7;
@@ -15,6 +20,7 @@ pub(super) fn put_unsigned(out: &mut Vec<u8>, mut number: u64) {
 }
 
 /// Small numbers of either sign stay short: 0, -1, 1, -2, ... are 0, 1, 2, 3, ...
+#[inline(always)]
 pub(super) fn put_signed(out: &mut Vec<u8>, number: i64) {
     put_unsigned(out, ((number << 1) ^ (number >> 63)).cast_unsigned());
 }
@@ -32,7 +38,8 @@ pub(super) fn put_text(out: &mut Vec<u8>, text: &str) {
 
 /// Packs bytes by the method of RFC 1951, without a header.
 pub(super) fn deflate(bytes: &[u8]) -> Vec<u8> {
-    let mut packed = DeflateEncoder::new(Vec::new(), Compression::best());
+    // The best level saves a sixth of the size, and takes twenty times as long.
+    let mut packed = DeflateEncoder::new(Vec::new(), Compression::fast());
     packed.write_all(bytes).expect("memory takes bytes");
     packed.finish().expect("memory takes bytes")
 }

@@ -10,6 +10,8 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 use rehearsal_sim::record::{Record, Row, RowKind};
 
 use super::bytes::{deflate, put_bytes, put_signed, put_unsigned};
+use super::details::Details;
+use super::names::Names;
 use super::words::Words;
 
 /// Runs up to this long are told to the nanosecond.
@@ -23,9 +25,7 @@ fn unit_ns(record: &Record) -> u64 {
 /// The rows of a record's trace, packed.
 pub(super) fn pack(record: &Record) -> String {
     let mut columns = Columns::new(record);
-    for row in record.trace.rows() {
-        columns.add(&row);
-    }
+    record.trace.rows().for_each(|row| columns.add(&row));
     BASE64_STANDARD.encode(deflate(&columns.write()))
 }
 
@@ -77,23 +77,25 @@ struct Columns {
     rows_say: Vec<Words>,
     messages_say: Named,
     fields_say: Named,
+    details: Details,
 }
 
 /// Words of things that have names, in the order they come up.
 #[derive(Default)]
 struct Named {
-    known: HashMap<String, usize>,
+    names: Names,
     words: Vec<Words>,
 }
 
 impl Named {
     fn place(&mut self, name: &str) -> usize {
-        if let Some(place) = self.known.get(name) {
-            return *place;
+        let bytes = name.as_bytes();
+        let hash = bytes.len() * 31 + bytes.first().map_or(0, |first| usize::from(*first));
+        let place = self.names.number(bytes, hash);
+        if place == self.words.len() {
+            self.words.push(Words::named(name));
         }
-        self.words.push(Words::named(name));
-        self.known.insert(name.to_owned(), self.words.len() - 1);
-        self.words.len() - 1
+        place
     }
 }
 
@@ -140,23 +142,29 @@ impl Columns {
         if let RowKind::Send | RowKind::Duplicate = row.kind {
             self.under_way.push(Copy { id: row.id, from: row.node, to: row.peer });
         }
+        self.details.add(self.rows, row);
         self.rows += 1;
     }
 
     /// Where a copy that arrives or dies stands among those under way, if it is the same that left.
     fn under_way_of(&self, row: &Row<'_>) -> Option<usize> {
+        if !matches!(row.kind, RowKind::Deliver | RowKind::Drop) {
+            return None;
+        }
         let place = self.under_way.binary_search_by_key(&row.cause?, |copy| copy.id).ok()?;
         let Copy { from, to, .. } = self.under_way[place];
         let ends = match row.kind {
             RowKind::Deliver => (row.peer, row.node),
-            RowKind::Drop => (row.node, row.peer),
-            _ => return None,
+            _ => (row.node, row.peer),
         };
         (ends == (from, to)).then_some(place)
     }
 
     /// Where the row of a number stands, if it was written down.
     fn place(&self, id: u64) -> Option<u64> {
+        if let [(_, first)] = self.jumps[..] {
+            return id.checked_sub(first).filter(|place| *place < self.rows);
+        }
         let next = self.jumps.partition_point(|(_, first)| *first <= id);
         let (at, first) = self.jumps.get(next.checked_sub(1)?)?;
         let place = at.checked_add(id.checked_sub(*first)?)?;
@@ -174,8 +182,7 @@ impl Columns {
             Some(cause) if Some(cause) == row.id.checked_sub(1) => 2,
             Some(_) => 3,
         };
-        let kind = RowKind::ALL.iter().position(|kind| *kind == row.kind).expect("one of all");
-        let kind = u8::try_from(kind).expect("fewer than 16 kinds");
+        let kind = row.kind as u8;
         self.heads.push(kind << 4 | u8::from(later == 0) << 3 | u8::from(same_node) << 2 | told);
         if later > 0 {
             put_unsigned(&mut self.times, later);
@@ -183,7 +190,9 @@ impl Columns {
         if !same_node {
             put_unsigned(&mut self.nodes, number_of(row.node));
         }
-        if let (3, Some(place)) = (told, cause.and_then(|cause| self.place(cause))) {
+        if told == 3
+            && let Some(place) = cause.and_then(|cause| self.place(cause))
+        {
             put_unsigned(&mut self.causes, self.rows - place);
         }
         self.before = Before { time, node: row.node, cause };
@@ -191,13 +200,8 @@ impl Columns {
 
     /// The link, the kind and the count of a message, and what it says.
     fn add_message(&mut self, row: &Row<'_>, says: bool) {
-        let address = row.address();
-        let message = address.split_once(' ').map_or(address.as_str(), |(_, message)| message);
-        let (kind, count) = message.rsplit_once('#').unwrap_or((message, ""));
-        let (kind, count) = match count.parse::<u32>() {
-            Ok(count) => (kind, i64::from(count)),
-            Err(_) => (message, 0),
-        };
+        let (kind, count) = row.message();
+        let count = i64::from(count);
         let place = self.messages_say.place(kind);
         put_unsigned(&mut self.peers, number_of(row.peer));
         put_unsigned(&mut self.kinds, place as u64);
@@ -205,30 +209,27 @@ impl Columns {
         put_signed(&mut self.counts, count - *last - 1);
         *last = count;
         if says {
-            let node = row.node.unwrap_or(u32::MAX);
-            self.numbers += self.messages_say.words[place].say(node, &row.text()) as u64;
+            self.numbers += self.messages_say.words[place].say_row(row) as u64;
         }
     }
 
     fn add_changes(&mut self, row: &Row<'_>) {
         let mut changed = 0;
-        for change in row.changes() {
+        row.for_each_change(&mut |field, value| {
             changed += 1;
-            let place = self.fields_say.place(&change.field);
-            put_unsigned(&mut self.fields, (place as u64) << 1 | u64::from(change.to.is_none()));
-            if let Some(to) = &change.to {
+            let place = self.fields_say.place(field);
+            put_unsigned(&mut self.fields, (place as u64) << 1 | u64::from(value.is_none()));
+            if let Some(value) = value {
                 let node = row.node.unwrap_or(u32::MAX);
-                self.numbers += self.fields_say.words[place].say(node, to) as u64;
+                self.numbers += self.fields_say.words[place].say_value(node, value) as u64;
             }
-        }
+        });
         put_unsigned(&mut self.changed, changed);
         self.changes += changed;
     }
 
     fn say(&mut self, row: &Row<'_>) {
-        let kind = RowKind::ALL.iter().position(|kind| *kind == row.kind).expect("one of all");
-        let node = row.node.unwrap_or(u32::MAX);
-        self.numbers += self.rows_say[kind].say(node, &row.text()) as u64;
+        self.numbers += self.rows_say[row.kind as usize].say_row(row) as u64;
     }
 
     fn write(&self) -> Vec<u8> {
@@ -261,6 +262,7 @@ impl Columns {
                 words.write(&mut out);
             }
         }
+        self.details.write(&mut out);
         out
     }
 }

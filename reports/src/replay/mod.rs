@@ -6,7 +6,10 @@
 
 mod bytes;
 mod columns;
+mod details;
+mod names;
 mod pair;
+mod upgrade;
 mod words;
 
 use maud::{Markup, PreEscaped, html};
@@ -37,7 +40,7 @@ impl TryFrom<String> for Replay {
     fn try_from(trace: String) -> Result<Replay, &'static str> {
         let is_letter = |letter: u8| letter.is_ascii_alphanumeric() || b"+/=".contains(&letter);
         if trace.bytes().all(is_letter) {
-            Ok(Replay { trace })
+            Ok(Replay { trace: upgrade::upgrade(&trace).unwrap_or(trace) })
         } else {
             Err("the replay is not valid base64")
         }

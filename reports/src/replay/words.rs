@@ -2,14 +2,15 @@
 //!
 //! `call 7: get(k3)` is the pattern `call _: get(k_)` with the numbers 7 and 3. A pattern is written
 //! once; a number as its distance from the one that stood there when the same node said the same the
-//! last time.
+//! last time. The numbers at one position of a pattern are stored together, which compresses better.
 
-use std::collections::HashMap;
+use rehearsal_sim::record::{Detail, Row, RowKind, readable};
 
 use super::bytes::{put_bytes, put_signed, put_text, put_unsigned};
+use super::names::Names;
 
 /// Stands for a number in a pattern.
-pub(super) const NUMBER: char = '\u{1}';
+pub(super) const NUMBER: u8 = 1;
 /// Longer numbers stay in the pattern: a page can not tell them apart.
 const MOST_DIGITS: usize = 15;
 
@@ -18,90 +19,157 @@ const MOST_DIGITS: usize = 15;
 pub(super) struct Words {
     /// Its name; texts that belong to a kind of row have none.
     name: String,
-    patterns: Vec<Pattern>,
-    known: HashMap<String, u32>,
+    patterns: Names,
+    /// By pattern.
+    numbers: Vec<Numbers>,
     /// Which pattern each text has, in the order they were said.
     says: Vec<u8>,
+    latest: Split,
 }
 
+/// The numbers of all texts with one pattern.
 #[derive(Debug, Default)]
-struct Pattern {
-    text: String,
-    /// The numbers of all texts of this pattern, one behind the other.
-    numbers: Vec<u8>,
-    /// The last numbers of each node.
-    last: HashMap<u32, Vec<i64>>,
+struct Numbers {
+    /// One column for each position in the pattern.
+    deltas: Vec<Vec<u8>>,
+    /// The nodes that used the pattern, sorted, each with the index of its numbers in `last`.
+    nodes: Vec<(u32, usize)>,
+    last: Vec<i64>,
 }
 
 impl Words {
     pub(super) fn named(name: &str) -> Words {
-        Words { name: plain(name), ..Words::default() }
+        Words { name: name.replace(char::is_control, " "), ..Words::default() }
     }
 
-    /// Writes a text down; gives back how many numbers it has.
-    pub(super) fn say(&mut self, node: u32, text: &str) -> usize {
-        let (pattern, numbers) = split(text);
-        let place = match self.known.get(&pattern) {
-            Some(place) => *place,
-            None => {
-                let place = u32::try_from(self.patterns.len()).expect("fewer patterns than rows");
-                self.patterns.push(Pattern { text: pattern.clone(), ..Pattern::default() });
-                self.known.insert(pattern, place);
-                place
-            }
-        };
-        put_unsigned(&mut self.says, u64::from(place));
-        let pattern = &mut self.patterns[place as usize];
-        let last = pattern.last.entry(node).or_default();
-        last.resize(numbers.len(), 0);
-        for (number, before) in numbers.iter().zip(last.iter()) {
-            put_signed(&mut pattern.numbers, number - before);
+    /// Adds the displayed text of a row, and returns how many numbers it has.
+    #[inline(always)]
+    pub(super) fn say_row(&mut self, row: &Row<'_>) -> usize {
+        let node = row.node.unwrap_or(u32::MAX);
+        match (row.detail(), row.kind) {
+            (Detail::Plain, RowKind::Send | RowKind::Note) => self.say_value(node, row.payload()),
+            _ => self.say(node, &row.display()),
         }
-        last.copy_from_slice(&numbers);
-        numbers.len()
+    }
+
+    /// Like [`Words::say`], for `Debug` output that may not be readable yet.
+    pub(super) fn say_value(&mut self, node: u32, text: &str) -> usize {
+        let (pattern, numbers, hash) = self.latest.split(text.as_bytes());
+        // All known patterns are readable, so a text with one of them needs no further scan.
+        let Some(index) = self.patterns.cached(pattern, hash) else {
+            return self.say(node, &readable(text));
+        };
+        put_unsigned(&mut self.says, index as u64);
+        self.numbers[index].add(node, numbers)
+    }
+
+    /// Adds a text, and returns how many numbers it has.
+    pub(super) fn say(&mut self, node: u32, text: &str) -> usize {
+        let (pattern, numbers, hash) = self.latest.split(text.as_bytes());
+        let index = self.patterns.number(pattern, hash);
+        if index == self.numbers.len() {
+            let deltas = vec![Vec::new(); numbers.len()];
+            self.numbers.push(Numbers { deltas, ..Numbers::default() });
+        }
+        put_unsigned(&mut self.says, index as u64);
+        self.numbers[index].add(node, numbers)
     }
 
     pub(super) fn write(&self, out: &mut Vec<u8>) {
         put_text(out, &self.name);
-        put_unsigned(out, self.patterns.len() as u64);
-        for pattern in &self.patterns {
-            put_text(out, &pattern.text);
+        put_unsigned(out, self.numbers.len() as u64);
+        for pattern in &self.patterns.texts {
+            let is_control = |letter: char| letter.is_control() && letter != char::from(NUMBER);
+            put_text(out, &String::from_utf8_lossy(pattern).replace(is_control, " "));
         }
-        for pattern in &self.patterns {
-            put_bytes(out, &pattern.numbers);
+        for numbers in &self.numbers {
+            put_bytes(out, &numbers.deltas.concat());
         }
         put_bytes(out, &self.says);
     }
 }
 
-/// A text without control characters, one of which stands for numbers.
-fn plain(text: &str) -> String {
-    text.chars().map(|letter| if letter.is_control() { ' ' } else { letter }).collect()
+impl Numbers {
+    /// Adds the numbers of one text, and returns their count.
+    fn add(&mut self, node: u32, numbers: &[i64]) -> usize {
+        let start = match self.nodes.binary_search_by_key(&node, |(node, _)| *node) {
+            Ok(found) => self.nodes[found].1,
+            Err(missing) => {
+                let start = self.last.len();
+                self.nodes.insert(missing, (node, start));
+                self.last.resize(start + numbers.len(), 0);
+                start
+            }
+        };
+        let count = numbers.len();
+        let (last, deltas) = (&mut self.last[start..start + count], &mut self.deltas[..count]);
+        let mut index = 0;
+        while index < count {
+            put_signed(&mut deltas[index], numbers[index] - last[index]);
+            last[index] = numbers[index];
+            index += 1;
+        }
+        count
+    }
 }
 
-/// A text as its pattern and its numbers.
-fn split(text: &str) -> (String, Vec<i64>) {
-    let (mut pattern, mut numbers) = (String::with_capacity(text.len()), Vec::new());
-    let mut rest = text;
-    while let Some(start) = rest.find(|letter: char| letter.is_ascii_digit()) {
-        let length = rest[start..].find(|letter: char| !letter.is_ascii_digit());
-        let end = length.map_or(rest.len(), |length| start + length);
-        let digits = &rest[start..end];
-        pattern += &plain(&rest[..start]);
-        // `007` would come back as `7`.
-        let is_plain =
-            digits.len() <= MOST_DIGITS && (digits.len() == 1 || !digits.starts_with('0'));
-        match digits.parse() {
-            Ok(number) if is_plain => {
-                numbers.push(number);
-                pattern.push(NUMBER);
-            }
-            _ => pattern += digits,
-        }
-        rest = &rest[end..];
+/// What each byte becomes in a pattern. Only digits map to [`NUMBER`].
+static IN_PATTERN: [u8; 256] = {
+    let (mut table, mut byte) = ([b' '; 256], u8::MAX);
+    while byte > NUMBER {
+        table[byte as usize] = if byte.is_ascii_digit() { NUMBER } else { byte };
+        byte -= 1;
     }
-    pattern += &plain(rest);
-    (pattern, numbers)
+    table
+};
+
+/// Reusable buffers for the pattern and the numbers of a text.
+#[derive(Debug, Default)]
+struct Split {
+    pattern: Vec<u8>,
+    numbers: Vec<i64>,
+}
+
+impl Split {
+    /// The pattern of a text, its numbers, and a hash of the pattern.
+    ///
+    /// This reads every byte of a trace, in a crate that is optimised for size. Iterators would not
+    /// be inlined there, so it uses indices.
+    fn split(&mut self, text: &[u8]) -> (&[u8], &[i64], usize) {
+        if self.pattern.len() < text.len() {
+            self.pattern.resize(text.len(), 0);
+            self.numbers.resize(text.len(), 0);
+        }
+        let (pattern, numbers) = (&mut self.pattern[..], &mut self.numbers[..]);
+        let (mut read, mut length, mut count) = (0, 0_usize, 0);
+        while read < text.len() {
+            let byte = IN_PATTERN[text[read] as usize];
+            if byte != NUMBER {
+                pattern[length] = byte;
+                (read, length) = (read + 1, length.wrapping_add(1));
+                continue;
+            }
+            let (start, mut number) = (read, 0_i64);
+            while read < text.len() && text[read].wrapping_sub(b'0') < 10 {
+                number = number.wrapping_mul(10).wrapping_add(i64::from(text[read] & 0xf));
+                read += 1;
+            }
+            let digits = read - start;
+            // `007` would come back as `7`.
+            if digits == 1 || (digits <= MOST_DIGITS && text[start] != b'0') {
+                (pattern[length], numbers[count]) = (NUMBER, number);
+                (length, count) = (length + 1, count + 1);
+            } else {
+                pattern[length..length + digits].copy_from_slice(&text[start..read]);
+                length += digits;
+            }
+        }
+        let hash = match pattern[..length] {
+            [] => 0,
+            _ => length + pattern[0] as usize * 7 + pattern[length / 2] as usize * 29,
+        };
+        (&pattern[..length], &numbers[..count], hash)
+    }
 }
 
 #[cfg(test)]
@@ -111,14 +179,24 @@ mod tests {
     #[test]
     fn texts_are_split_at_numbers_that_come_back_the_same() {
         let of = |text: &str| {
-            let (pattern, numbers) = split(text);
-            (pattern.replace(NUMBER, "_"), numbers)
+            let mut split = Split::default();
+            let (pattern, numbers, _) = split.split(text.as_bytes());
+            (String::from_utf8_lossy(pattern).replace(char::from(NUMBER), "_"), numbers.to_vec())
         };
         assert_eq!(of("call 7: get(k3)"), ("call _: get(k_)".to_owned(), vec![7, 3]));
         assert_eq!(of("0.50 007"), ("_._ 007".to_owned(), vec![0, 50]));
         assert_eq!(of("1234567890123456"), ("1234567890123456".to_owned(), vec![]));
-        assert_eq!(of("a\u{1}b\n9"), ("a b _".to_owned(), vec![9]));
+        assert_eq!(of("a\u{1}b 9"), ("a b _".to_owned(), vec![9]));
         assert_eq!(of(""), (String::new(), vec![]));
+    }
+
+    #[test]
+    fn debug_notation_never_becomes_a_pattern() {
+        let mut words = Words::default();
+        for text in ["got 1", "got Some(2)", "got Some(3)", "got None"] {
+            words.say_value(0, text);
+        }
+        assert_eq!(words.patterns.texts, [&b"got \x01"[..], b"got none"]);
     }
 
     #[test]

@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 
 use rehearsal_core::sort::CompactSort;
-use rehearsal_sim::record::{Record, Row, RowKind};
+use rehearsal_sim::record::{Record, Row, RowKind, readable};
 use serde_json::{Value, json};
 
 use super::{Selection, kind_of_message, message, name};
@@ -85,7 +85,7 @@ fn title(row: &Row<'_>) -> String {
         | RowKind::Refused => {
             format!("{} {}", row.kind.name(), message(row))
         }
-        _ => row.text().into_owned(),
+        _ => row.display().into_owned(),
     }
 }
 
@@ -138,7 +138,7 @@ impl Events<'_> {
                 .iter()
                 .map(|row| {
                     json!({ "id": row.id, "cause": row.cause, "kind": row.kind.name(),
-                                   "address": row.address(), "text": row.text() })
+                                   "address": row.address(), "text": row.display() })
                 })
                 .collect();
             let more = json!({
@@ -187,21 +187,21 @@ impl Events<'_> {
             if !is_operation || !row.node.is_none_or(|node| selection.has_node(node)) {
                 continue;
             }
-            let text = row.text();
-            let Some(rest) = text.strip_prefix("call ") else { continue };
-            let id = format!("call {}", rest.split([':', ' ']).next().unwrap_or_default());
-            let begin = |from_ns, text: &str| Span {
+            let text = row.display();
+            let Some(call) = row.call() else { continue };
+            let id = format!("call {call}");
+            let begin = |from_ns, name: &str, text: &str| Span {
                 category: "operation",
                 id: id.clone(),
-                name: text.split_once(": ").map_or(text, |(_, name)| name).to_owned(),
+                name: name.to_owned(),
                 thread: thread(&row),
                 from_ns,
                 text: text.to_owned(),
             };
             if row.kind == RowKind::Call {
-                open.insert(id.clone(), begin(row.at_ns, &text));
+                open.insert(id.clone(), begin(row.at_ns, &readable(row.payload()), &text));
             } else {
-                let span = open.remove(&id).unwrap_or_else(|| begin(segment_ns, &id));
+                let span = open.remove(&id).unwrap_or_else(|| begin(segment_ns, &id, &id));
                 self.span(&span, row.at_ns, &text);
             }
         }
@@ -280,7 +280,7 @@ impl Events<'_> {
             RowKind::Drop => "t",
             _ => return,
         };
-        let more = json!({ "cat": row.kind.name(), "s": scope, "args": { "text": row.text() } });
+        let more = json!({ "cat": row.kind.name(), "s": scope, "args": { "text": row.display() } });
         self.add(row.at_ns, "i", thread(row), &title(row), more);
     }
 }

@@ -154,7 +154,7 @@ fn mark(kind: RowKind) -> char {
 /// What a row tells, beside when and where.
 fn said(record: &Record, row: &Row<'_>) -> String {
     let peer = || row.peer.map_or("?", |node| name(record, node));
-    let text = row.text();
+    let text = row.display();
     let said = match row.kind {
         // Of a message the receiver is told its name: what it says stands where it was sent.
         RowKind::Send => format!(">{} {} {}", peer(), message(row), contents(row)),
@@ -177,7 +177,7 @@ fn rule(record: &Record, row: &Row<'_>) -> String {
         "{:>12} ── {}:{place} {} ",
         SimTime(row.at_ns).to_string(),
         row.kind.name(),
-        row.text()
+        row.display()
     );
     let told = shorten(&one_line(&told), WIDTH);
     let rest = WIDTH.saturating_sub(told.chars().count());

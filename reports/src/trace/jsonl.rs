@@ -1,6 +1,6 @@
 //! One JSON object per row, a line each, with nodes by their names.
 
-use rehearsal_sim::record::{FieldChange, Record, Row};
+use rehearsal_sim::record::{FieldChange, Record, Row, readable};
 use serde::Serialize;
 
 use super::{Selection, name};
@@ -39,6 +39,9 @@ pub(super) fn write(record: &Record, selection: &Selection) -> String {
 
 fn line(record: &Record, row: &Row<'_>) -> String {
     let name = |node: Option<u32>| node.map(|node| name(record, node));
+    let value = |value: Option<String>| value.map(|value| readable(&value).into_owned());
+    let change =
+        |FieldChange { field, from, to }| FieldChange { field, from: value(from), to: value(to) };
     let line = Line {
         id: row.id,
         at_ns: row.at_ns,
@@ -47,8 +50,8 @@ fn line(record: &Record, row: &Row<'_>) -> String {
         peer: name(row.peer),
         cause: row.cause,
         address: Some(row.address()).filter(|address| !address.is_empty()),
-        text: &row.text(),
-        changes: row.changes().collect(),
+        text: &row.display(),
+        changes: row.changes().map(change).collect(),
     };
     serde_json::to_string(&line).expect("a row is plain data")
 }

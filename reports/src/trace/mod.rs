@@ -93,7 +93,7 @@ fn one_line(text: &str) -> String {
 
 /// What a message says beside its kind, which its address names.
 fn contents(row: &Row<'_>) -> String {
-    let (kind, text) = (kind_of_message(row), row.text());
+    let (kind, text) = (kind_of_message(row), row.display());
     let rest = text.strip_prefix(kind.as_str());
     let rest = rest.filter(|rest| !rest.starts_with(char::is_alphanumeric)).unwrap_or(&text);
     one_line(rest.trim_start())
@@ -101,7 +101,7 @@ fn contents(row: &Row<'_>) -> String {
 
 /// `n1->n2 AppendEntries#3` as `AppendEntries`.
 fn kind_of_message(row: &Row<'_>) -> String {
-    message(row).split('#').next().unwrap_or_default().to_owned()
+    row.message().0.to_owned()
 }
 
 /// For messages what they are called without the link, `AppendEntries#3`; else empty.

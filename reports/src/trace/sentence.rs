@@ -1,26 +1,13 @@
 //! A row of a trace as a sentence.
 
-use std::collections::BTreeMap;
-use std::sync::LazyLock;
-
 use rehearsal_sim::record::{Record, Row, RowKind};
 
 use super::{contents, message, name, one_line};
 
-/// Standard terms for the engine's phrases, by row kind. Stored traces and script output fix the
-/// originals. The replay page uses the same table.
-static PHRASES: LazyLock<BTreeMap<&str, Vec<[&str; 2]>>> =
-    LazyLock::new(|| serde_json::from_str(include_str!("phrases.json")).expect("valid JSON"));
-
-fn display_text(row: &Row<'_>) -> String {
-    let phrases = PHRASES.get(row.kind.name()).into_iter().flatten();
-    phrases.fold(row.text().into_owned(), |text, [stored, shown]| text.replacen(stored, shown, 1))
-}
-
 /// Describes a row, without a full stop: `n3 receives RequestVote#1 from n4: term=2 last=8@1`.
 pub fn sentence(record: &Record, row: &Row<'_>) -> String {
     let of = |node: Option<u32>| node.map_or("the network", |node| name(record, node));
-    let (node, peer, text, message) = (of(row.node), of(row.peer), display_text(row), message(row));
+    let (node, peer, text, message) = (of(row.node), of(row.peer), row.display(), message(row));
     let payload = || match contents(row).as_str() {
         "" => String::new(),
         contents => format!(": {contents}"),
@@ -37,7 +24,7 @@ pub fn sentence(record: &Record, row: &Row<'_>) -> String {
         RowKind::Violation => format!("violation: {text}"),
         RowKind::Timer | RowKind::Fault | RowKind::Boot | RowKind::SelfMessage => match row.node {
             Some(_) => format!("{node} {text}"),
-            None => text,
+            None => text.into_owned(),
         },
     })
 }

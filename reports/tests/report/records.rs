@@ -314,7 +314,7 @@ fn trace(at_ns: u64) -> Trace {
     let rows = vec![
         row(90_001, RowKind::Note, Some(0), None, "", "this row is too old to be shown"),
         row(74_200, RowKind::Fault, Some(1), None, "", "crash n2"),
-        row(73_512, RowKind::Timer, Some(3), None, "", "timer Election rings"),
+        row(73_512, RowKind::Timer, Some(3), None, "", "timer Election fires"),
         row(
             73_512,
             RowKind::Send,

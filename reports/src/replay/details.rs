@@ -1,0 +1,119 @@
+//! What the page needs of each row's [`Detail`], so that it never interprets the row's text.
+//!
+//! `reports/page/src/unpack.ts` has the same flags.
+
+use rehearsal_sim::record::{CallOutcome, Detail, DropReason, FaultType, NodeFault, Row, RowKind};
+use serde::Serialize;
+
+use super::bytes::{put_bytes, put_signed, put_text, put_unsigned};
+
+/// A call or a sync failed.
+const FAILED: u64 = 1;
+/// A call's outcome is unknown.
+const UNKNOWN: u64 = 1 << 1;
+/// A node restarted with records on its disk.
+const RECOVERED: u64 = 1 << 2;
+/// A fault stops nodes or cuts them off.
+const OUTAGE: u64 = 1 << 3;
+/// A fault ends.
+const ENDS: u64 = 1 << 4;
+/// A process died with unsynced writes.
+const LOSES_WRITES: u64 = 1 << 5;
+/// Durable records are damaged.
+const DAMAGES_DISK: u64 = 1 << 6;
+/// A message was dropped because its receiver was down.
+const RECEIVER_DOWN: u64 = 1 << 7;
+/// A message was sent across a partition.
+const CUT_OFF: u64 = 1 << 8;
+
+#[derive(Default)]
+pub(super) struct Details {
+    /// The flags of each boot, drop, reply, sync and fault.
+    flags: Vec<u8>,
+    /// For each call and reply, its ID minus the previous one.
+    calls: Vec<u8>,
+    last_call: u64,
+    clocks: Vec<ClockChange>,
+}
+
+/// Clocks get an error, or lose one.
+#[derive(Serialize)]
+struct ClockChange {
+    row: u64,
+    /// The names of the nodes; empty for the node of the row.
+    nodes: Vec<String>,
+    /// The fault; `None` for an error that the clock has from the start.
+    fault: Option<FaultType>,
+    /// The error with its unit; `None` where the fault ends.
+    error: Option<String>,
+}
+
+impl Details {
+    /// Adds the row at a position of the trace.
+    pub(super) fn add(&mut self, position: u64, row: &Row<'_>) {
+        use RowKind::{Boot, Call, Drop, Fault, Reply, Sync};
+        if matches!(row.kind, Call | Reply) {
+            let id = row.call().unwrap_or(0);
+            put_signed(&mut self.calls, id.wrapping_sub(self.last_call).cast_signed());
+            self.last_call = id;
+        }
+        if matches!(row.kind, Boot | Drop | Reply | Sync | Fault) {
+            put_unsigned(&mut self.flags, flags(row.detail()));
+        }
+        if matches!(row.kind, Boot | Fault) {
+            self.add_clocks(position, row);
+        }
+    }
+
+    fn add_clocks(&mut self, position: u64, row: &Row<'_>) {
+        use FaultType::{ClockDrift, ClockFreeze, ClockOffset};
+        let mut add = |nodes: &[String], fault, error: Option<&str>| {
+            let (nodes, error) = (nodes.to_vec(), error.map(str::to_owned));
+            self.clocks.push(ClockChange { row: position, nodes, fault, error });
+        };
+        let is_clock = |kind| matches!(kind, ClockOffset | ClockDrift | ClockFreeze);
+        match row.detail() {
+            Detail::Boot if !row.payload().is_empty() => add(&[], None, Some(row.payload())),
+            Detail::FaultBegins(scope) if is_clock(scope.kind) => {
+                add(&scope.targets, Some(scope.kind), scope.amount.as_deref().or(Some("frozen")));
+            }
+            Detail::FaultEnds(scope) if is_clock(scope.kind) => {
+                add(&scope.targets, Some(scope.kind), None);
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn write(&self, out: &mut Vec<u8>) {
+        put_bytes(out, &self.flags);
+        put_bytes(out, &self.calls);
+        put_text(out, &serde_json::to_string(&self.clocks).expect("they are plain data"));
+    }
+}
+
+fn flags(detail: &Detail) -> u64 {
+    use DropReason::{HostDown, Partition, ProcessDown, ReceiverDown};
+    match detail {
+        Detail::Reply { outcome: CallOutcome::Failed, .. } | Detail::SyncFailed { .. } => FAILED,
+        Detail::Reply { outcome: CallOutcome::Unknown, .. } => UNKNOWN,
+        Detail::Restart { records: 1.. } => RECOVERED,
+        Detail::Drop { reason: ReceiverDown | HostDown | ProcessDown, .. } => RECEIVER_DOWN,
+        Detail::Drop { reason: Partition, .. } => CUT_OFF,
+        Detail::FaultBegins(scope) => match scope.kind {
+            FaultType::Partition | FaultType::CrashLoop => OUTAGE,
+            _ => 0,
+        },
+        Detail::FaultEnds(_) => ENDS,
+        Detail::NodeFault(fault) => match fault {
+            NodeFault::Crash(writes) | NodeFault::Exit(writes) if writes.lost > 0 => {
+                OUTAGE | LOSES_WRITES
+            }
+            NodeFault::Crash(_) | NodeFault::Exit(_) | NodeFault::Pause => OUTAGE,
+            NodeFault::Resume | NodeFault::Unclog => ENDS,
+            NodeFault::Wipe(_) => OUTAGE | DAMAGES_DISK,
+            NodeFault::BitRot(_) | NodeFault::MisdirectedWrite => DAMAGES_DISK,
+            _ => 0,
+        },
+        _ => 0,
+    }
+}
