@@ -170,3 +170,17 @@ fn a_script_that_reacts_otherwise_shows_where() {
         assert!(text.contains(line), "{line:?} is missing in\n{text}");
     }
 }
+
+#[test]
+fn output_in_the_wording_of_an_earlier_release_still_matches() {
+    let folder = tempfile::tempdir().unwrap();
+    let script = folder.path().join("old.txt");
+    let text = "cluster ping\nquietly boot\n\ncall client1 echo k1\ncrash n1\nrestart n1\n----\n\
+        client1 call 0: echo(1)\n  client1 * Asked { number: 0, token: 1 }\n  \
+        client1->n1 Ping#1 sent: { number: 0, token: 1 }\nn1 crashes\n\
+        n1 boots again, with 0 records on disk\n";
+    fs::write(&script, text).unwrap();
+    expect_exit(&run(&script, &[]), 0, "the old wording");
+    fs::write(&script, text.replace("0 records", "2 records")).unwrap();
+    expect_exit(&run(&script, &[]), 1, "another event in the old wording");
+}

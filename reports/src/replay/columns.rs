@@ -4,7 +4,7 @@
 //! `reports/page/src/unpack.ts` reads what is written here. Nothing is left out but the digits of times
 //! below a microsecond, in runs that take longer than 10 ms.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use rehearsal_sim::record::{Record, Row, RowKind};
@@ -55,8 +55,8 @@ struct Columns {
     jumps: Vec<(u64, u64)>,
     before: Before,
     under_way: Vec<Copy>,
-    /// The last count of each kind of message on each link.
-    counted: HashMap<(Option<u32>, Option<u32>, usize), i64>,
+    /// The last count of each kind of message on each link, with the three packed into one key.
+    counted: BTreeMap<u128, i64>,
 
     /// For each row its kind, in the upper four bits; whether the time and the node are those of the
     /// row before; and how its cause is told, in the lower two.
@@ -205,7 +205,8 @@ impl Columns {
         let place = self.messages_say.place(kind);
         put_unsigned(&mut self.peers, number_of(row.peer));
         put_unsigned(&mut self.kinds, place as u64);
-        let last = self.counted.entry((row.node, row.peer, place)).or_default();
+        let [node, peer] = [row.node, row.peer].map(|node| u128::from(number_of(node)));
+        let last = self.counted.entry(node << 80 | peer << 40 | place as u128).or_default();
         put_signed(&mut self.counts, count - *last - 1);
         *last = count;
         if says {

@@ -133,8 +133,8 @@ struct Split {
 impl Split {
     /// The pattern of a text, its numbers, and a hash of the pattern.
     ///
-    /// This reads every byte of a trace, in a crate that is optimised for size. Iterators would not
-    /// be inlined there, so it uses indices.
+    /// This reads every byte of a trace, in a crate that is optimised for size. Iterators are
+    /// slower there, so it uses indices.
     fn split(&mut self, text: &[u8]) -> (&[u8], &[i64], usize) {
         if self.pattern.len() < text.len() {
             self.pattern.resize(text.len(), 0);
