@@ -345,13 +345,12 @@ impl Sketch {
     /// Appends the changed fields in order, and then the removed ones, with [`FieldChange::pack`].
     /// Of several fields with one name, the first counts.
     pub(crate) fn pack_changes(&self, before: &Sketch, packed: &mut String) {
-        let is_same = |a: &str, b: &str| std::ptr::eq(a, b) || a == b;
         let is_first = |ends: &[(&str, usize)], index: usize| {
             ends[..index].iter().all(|(name, _)| *name != ends[index].0)
         };
         // A node usually shows the same fields after each step, so no search is needed.
         let has_same_fields = self.ends.len() == before.ends.len()
-            && self.ends.iter().zip(&before.ends).all(|(a, b)| is_same(a.0, b.0));
+            && self.ends.iter().zip(&before.ends).all(|(a, b)| a.0 == b.0);
         let mut old = before.fields();
         for (index, (name, value)) in self.fields().enumerate() {
             let was =
