@@ -191,6 +191,7 @@ pub(super) struct Fetch {
     pub(super) max_wait: Span,
     pub(super) min_bytes: u64,
     pub(super) max_bytes: u64,
+    /// Sorted by partition.
     pub(super) positions: Vec<Position>,
 }
 

@@ -38,6 +38,7 @@ impl Discovery {
     }
 
     /// Returns a partition's leader, or schedules a refresh if none is known.
+    #[inline]
     pub(super) fn leader(&mut self, partition: TopicPartition) -> Option<NodeId> {
         let leader = self.metadata.leader(partition);
         self.is_stale |= leader.is_none();
@@ -46,6 +47,11 @@ impl Discovery {
 
     pub(super) fn coordinator(&mut self, topic: TopicId, id: u64) -> Option<NodeId> {
         self.leader(self.metadata.coordinating(topic, id))
+    }
+
+    /// Schedules a refresh because a partition has no known leader.
+    pub(super) fn expire(&mut self) {
+        self.is_stale = true;
     }
 
     /// Schedules a refresh because a request to `broker` failed.

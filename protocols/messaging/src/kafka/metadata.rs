@@ -3,9 +3,9 @@
 use std::fmt;
 
 use rehearsal_sim::protocol::NodeId;
-use rehearsal_sim::sorted::SortedMap;
 
 use super::config::Policy;
+use super::partition_map::PartitionMap;
 use super::record::{OFFSETS, TRANSACTIONS};
 use super::{Bug, Config, Fx, Role, TopicId, TopicPartition};
 
@@ -14,7 +14,7 @@ use super::{Bug, Config, Fx, Role, TopicId, TopicPartition};
 pub(super) struct Metadata {
     pub(super) version: u64,
     pub(super) brokers: Vec<Registration>,
-    pub(super) partitions: SortedMap<TopicPartition, PartitionState>,
+    pub(super) partitions: PartitionMap<PartitionState>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -48,7 +48,7 @@ impl Metadata {
     /// A run starts with registered brokers and existing topics, led by their preferred replicas.
     pub(super) fn initial(fx: &Fx<'_>) -> Metadata {
         let brokers = fx.all(Role::Broker).map(|_| Registration::default()).collect();
-        let mut metadata = Metadata { version: 1, brokers, partitions: SortedMap::new() };
+        let mut metadata = Metadata { version: 1, brokers, partitions: PartitionMap::default() };
         let config = fx.config();
         for topic in config.topics().map(|(id, _)| id).chain([OFFSETS, TRANSACTIONS]) {
             metadata.grow(topic, metadata.policy(topic, config).partitions, config);
@@ -62,24 +62,29 @@ impl Metadata {
 
     /// Adds partitions until the topic has `count`, or one would have only fenced replicas.
     pub(super) fn grow(&mut self, topic: TopicId, count: u16, config: &Config) {
-        for number in self.partition_count(topic)..count {
-            let first = usize::from(number) + if topic < OFFSETS { topic.into() } else { 0 };
-            let mut replicas = placement(self.brokers.len(), &config.racks, first);
-            replicas.truncate(self.policy(topic, config).replicas.into());
+        let (existing, brokers) = (self.partition_count(topic), self.brokers.len());
+        let factor = self.policy(topic, config).replicas.into();
+        let offset = if topic < OFFSETS { topic.into() } else { 0 };
+        let placements: Vec<_> = (existing..count)
+            .take(brokers)
+            .map(|number| placement(brokers, &config.racks, usize::from(number) + offset))
+            .collect();
+        for (number, order) in (existing..count).zip(placements.iter().cycle()) {
+            let replicas: Vec<_> = order.iter().take(factor).copied().collect();
             let mut isr = replicas.clone();
             isr.retain(|broker| !self.brokers[broker.index()].is_fenced);
             let leader @ Some(_) = isr.first().copied() else { return };
             let state =
                 PartitionState { replicas, leader, last_leader: leader, isr, ..Default::default() };
-            self.partitions.insert(TopicPartition::new(topic, number), state);
+            self.partitions.get_or_insert_with(TopicPartition::new(topic, number), || state);
         }
     }
 
     pub(super) fn partition_count(&self, topic: TopicId) -> u16 {
-        let all = TopicPartition::new(topic, 0)..=TopicPartition::new(topic, u16::MAX);
-        self.partitions.range(all).next_back().map_or(0, |(last, _)| last.partition + 1)
+        u16::try_from(self.partitions.end(topic)).expect("`grow` takes a `u16`")
     }
 
+    #[inline]
     pub(super) fn leader(&self, partition: TopicPartition) -> Option<NodeId> {
         self.partitions.get(&partition)?.leader
     }

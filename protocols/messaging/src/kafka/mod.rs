@@ -35,6 +35,7 @@ mod message;
 mod metadata;
 mod metrics;
 mod network;
+mod partition_map;
 mod producer;
 mod record;
 

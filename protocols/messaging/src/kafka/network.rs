@@ -92,12 +92,18 @@ pub(super) struct Alarm {
 
 impl Alarm {
     /// Whether `deadline` has passed. If not, the timer will fire by then.
+    #[inline]
     pub(super) fn is_due(&mut self, deadline: LocalTime, fx: &mut Fx<'_>) -> bool {
         if deadline > fx.now() && self.armed.is_none_or(|armed| deadline < armed) {
             self.armed = Some(deadline);
             fx.arm(Timer::Deadline(self.client), deadline.since(fx.now()));
         }
         deadline <= fx.now()
+    }
+
+    /// Whether `deadline` and all later ones can be skipped, because the timer fires by then.
+    pub(super) fn covers(&self, deadline: LocalTime, fx: &Fx<'_>) -> bool {
+        deadline > fx.now() && self.armed.is_some_and(|armed| armed <= deadline)
     }
 
     /// Whether a periodic task that ran at `last` is due. If so, this starts its next period.

@@ -12,6 +12,7 @@ use super::settings::{Delivery, Engine, Processing, Settings};
 
 /// The most records per second after the split. The accounting keeps an entry for each.
 const MAX_RATE: u64 = 100_000;
+const MAX_PARTITIONS: u64 = 1024;
 
 fn error(key: &'static str, message: &str, help: &str) -> Remark {
     Remark { is_error: true, key, message: message.to_owned(), help: help.to_owned() }
@@ -170,7 +171,7 @@ impl protocol::Config for Config {
             "broker.num.partitions",
             "partitions per topic",
             &[self.broker.num_partitions.into()],
-            64,
+            MAX_PARTITIONS,
         ));
         remarks
     }

@@ -9,6 +9,7 @@ use rehearsal_sim::view::View;
 
 use crate::kafka::config::{CommitOrder, IsolationLevel, OffsetReset};
 use crate::kafka::event::{Observed, observe};
+use crate::kafka::partition_map::sorted;
 use crate::kafka::{
     ClientInput, Consumer, ConsumerEvent, Fx, Kafka, Polled, Record, Timer, TopicPartition,
 };
@@ -108,7 +109,8 @@ impl Sink {
                 ConsumerEvent::Assigned(partitions) => self.unpositioned.extend(partitions),
                 ConsumerEvent::Revoked(partitions) | ConsumerEvent::Lost(partitions) => {
                     fx.count("partitions_revoked", partitions.len() as u64);
-                    self.unpositioned.retain(|partition| !partitions.contains(partition));
+                    let gone = sorted(&partitions);
+                    self.unpositioned.retain(|partition| gone.binary_search(partition).is_err());
                 }
                 ConsumerEvent::Committed(_) => self.is_committing = false,
                 ConsumerEvent::CommitFailed => {

@@ -1,6 +1,7 @@
 //! Serves fetches as long polls. Followers read to the log end, consumers to the high watermark, and
 //! `read_committed` consumers to the last stable offset.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use rehearsal_sim::mutant;
@@ -22,6 +23,15 @@ pub(super) struct DelayedFetch {
     deadline: LocalTime,
     /// Partitions without an open transaction when the fetch arrived. Only a planted bug fills this.
     assumed_stable: Vec<TopicPartition>,
+    /// Whether it lacked data at the last check, and none of its partitions has changed since.
+    pub(super) is_blocked: bool,
+}
+
+impl DelayedFetch {
+    pub(super) fn unblock(&mut self, changed: TopicPartition) {
+        self.is_blocked = self.is_blocked
+            && self.fetch.positions.binary_search_by_key(&changed, |at| at.partition).is_err();
+    }
 }
 
 /// Leader and follower both discard fetches from another leader epoch (KIP-320).
@@ -30,8 +40,12 @@ pub(super) fn is_same_epoch(position: &Position, replica: &Replica, fx: &Fx<'_>)
 }
 
 /// Returns the offset to read from, or the response that corrects the reader's position.
+#[inline]
 fn validate(position: &Position, log: &Log) -> Result<u64, Data> {
     let offset = position.offset.filter(|offset| *offset >= log.start).ok_or(Data::OutOfRange)?;
+    if offset == log.end() && position.last_epoch == log.last_epoch() {
+        return Ok(offset);
+    }
     if let Some(last_epoch) = position.last_epoch {
         let (epoch, end) = log.end_of_epoch(last_epoch);
         if epoch < last_epoch || end < offset {
@@ -39,6 +53,15 @@ fn validate(position: &Position, log: &Log) -> Result<u64, Data> {
         }
     }
     if offset > log.end() { Err(Data::OutOfRange) } else { Ok(offset) }
+}
+
+/// The batches that fit into `max_bytes`, but at least one.
+fn batches(log: &Log, offsets: Range<u64>, max_bytes: u64) -> impl Iterator<Item = &Arc<Batch>> {
+    let (mut bytes, mut is_first) = (0, true);
+    log.read(offsets.start, offsets.end).take_while(move |batch| {
+        bytes += batch.bytes;
+        std::mem::take(&mut is_first) || bytes <= max_bytes
+    })
 }
 
 impl Broker {
@@ -60,6 +83,7 @@ impl Broker {
                         &self.metadata,
                         fx,
                     );
+                    self.index.may_have_proposals |= replica.proposal().is_some();
                 }
             } else if replica.leader.is_some() {
                 replica.consumed = valid.or(replica.consumed);
@@ -75,30 +99,73 @@ impl Broker {
             }
         }
         let deadline = fx.now() + fetch.max_wait.max(MIN_WAIT);
-        self.fetches.push(DelayedFetch { header, fetch: fetch.clone(), deadline, assumed_stable });
+        self.fetches.push(DelayedFetch {
+            header,
+            fetch: fetch.clone(),
+            deadline,
+            assumed_stable,
+            is_blocked: false,
+        });
     }
 
     /// Responds to the fetches that have enough data, an error or an expired deadline.
     pub(super) fn complete_fetches(&mut self, fx: &mut Fx<'_>) {
         let mut fetches = std::mem::take(&mut self.fetches);
-        fetches.retain(|delayed| {
-            let (mut bytes, positions) = (0, &delayed.fetch.positions);
-            let is_ready =
-                positions.iter().any(|position| match self.read(delayed, position, fx) {
-                    Ok(fetched @ Fetched { data: Data::Batches(_), .. }) => {
-                        bytes += fetched.bytes();
-                        bytes >= delayed.fetch.min_bytes.max(1)
-                    }
-                    _ => true,
-                });
-            if !is_ready && !self.network.alarm.is_due(delayed.deadline, fx) {
+        fetches.retain_mut(|delayed| {
+            delayed.is_blocked = delayed.is_blocked || !self.is_ready(delayed, fx);
+            if delayed.is_blocked && !self.network.alarm.is_due(delayed.deadline, fx) {
                 return true;
             }
-            let results = positions.iter().map(|at| self.read(delayed, at, fx)).collect();
+            let positions = delayed.fetch.positions.iter();
+            let results = positions.map(|at| self.read(delayed, at, fx)).collect();
             self.sockets.respond(delayed.header, Response::Fetched(results), fx);
             false
         });
         self.fetches = fetches;
+    }
+
+    fn is_ready(&self, delayed: &DelayedFetch, fx: &Fx<'_>) -> bool {
+        let mut bytes = 0;
+        delayed.fetch.positions.iter().any(|position| {
+            let Ok((replica, limit)) = self.readable(delayed, position, fx) else { return true };
+            let Ok(offset) = validate(position, &replica.log) else { return true };
+            if offset < limit {
+                let batches = batches(&replica.log, offset..limit, delayed.fetch.max_bytes);
+                bytes += batches.map(|batch| batch.bytes).sum::<u64>();
+            }
+            bytes >= delayed.fetch.min_bytes.max(1)
+        })
+    }
+
+    /// The replica that serves a position, and the offset up to which the reader may read.
+    #[inline]
+    fn readable(
+        &self,
+        delayed: &DelayedFetch,
+        position: &Position,
+        fx: &Fx<'_>,
+    ) -> Result<(&Replica, u64), Error> {
+        let replica = self.led(position.partition).ok_or(Error::NotLeader)?;
+        if !is_same_epoch(position, replica, fx) {
+            return Err(Error::FencedLeaderEpoch);
+        }
+        let log = &replica.log;
+        let limit = match delayed.fetch.reader {
+            Reader::Follower { .. } => log.end(),
+            // A new leader's high watermark may be lower than one that consumers saw (KIP-207).
+            _ if replica
+                .leader
+                .as_ref()
+                .is_some_and(|leader| log.high_watermark < leader.epoch_start) =>
+            {
+                return Err(Error::OffsetNotAvailable);
+            }
+            Reader::Consumer(ReadCommitted) if !delayed.assumed_stable.contains(&replica.id) => {
+                log.last_stable()
+            }
+            Reader::Consumer(_) => log.high_watermark,
+        };
+        Ok((replica, limit))
     }
 
     fn read(
@@ -107,47 +174,27 @@ impl Broker {
         position: &Position,
         fx: &Fx<'_>,
     ) -> Result<Fetched, Error> {
-        let replica = self.led(position.partition).ok_or(Error::NotLeader)?;
-        if !is_same_epoch(position, replica, fx) {
-            return Err(Error::FencedLeaderEpoch);
-        }
-        let (log, reader) = (&replica.log, delayed.fetch.reader);
-        let (high_watermark, last_stable) = (log.high_watermark, log.last_stable());
-        let is_read_committed = matches!(reader, Reader::Consumer(ReadCommitted));
-        let limit = match reader {
-            Reader::Follower { .. } => log.end(),
-            // A new leader's high watermark may be lower than one that consumers saw (KIP-207).
-            _ if replica
-                .leader
-                .as_ref()
-                .is_some_and(|leader| high_watermark < leader.epoch_start) =>
-            {
-                return Err(Error::OffsetNotAvailable);
+        let (replica, limit) = self.readable(delayed, position, fx)?;
+        let (log, fetch) = (&replica.log, &delayed.fetch);
+        // Kafka sends aborted records too, with a list from which the consumer drops them.
+        let visible = |batch: &Arc<Batch>| {
+            if fetch.reader == Reader::Consumer(ReadCommitted) && log.producers.is_aborted(batch) {
+                Arc::new(Batch { body: Body::Compacted(Vec::new()), ..**batch })
+            } else {
+                batch.clone()
             }
-            _ if is_read_committed && !delayed.assumed_stable.contains(&replica.id) => last_stable,
-            Reader::Consumer(_) => high_watermark,
         };
-        let data = validate(position, log).map(|offset| {
-            let (mut batches, mut bytes) = (Vec::new(), 0);
-            for batch in log.read(offset, limit) {
-                bytes += batch.bytes;
-                if bytes > delayed.fetch.max_bytes && !batches.is_empty() {
-                    break;
-                }
-                // Kafka sends aborted records too, with a list from which the consumer drops them.
-                batches.push(if is_read_committed && log.producers.is_aborted(batch) {
-                    Arc::new(Batch { body: Body::Compacted(Vec::new()), ..**batch })
-                } else {
-                    batch.clone()
-                });
+        let data = match validate(position, log) {
+            Ok(offset) if offset >= limit => Data::Batches(Vec::new()),
+            Ok(offset) => {
+                Data::Batches(batches(log, offset..limit, fetch.max_bytes).map(visible).collect())
             }
-            Data::Batches(batches)
-        });
-        let (Ok(data) | Err(data)) = data;
+            Err(correction) => correction,
+        };
         Ok(Fetched {
             log_start: log.start,
-            last_stable,
-            high_watermark,
+            last_stable: log.last_stable(),
+            high_watermark: log.high_watermark,
             consumed: replica.consumed,
             data,
         })

@@ -17,12 +17,17 @@ impl Broker {
     pub(super) fn fetch_from_leaders(&mut self, fx: &mut Fx<'_>) {
         let config = &fx.config().broker;
         for leader in fx.all(Role::Broker) {
-            let has_response = self.completed.iter().any(|(call, _)| call.to == leader);
-            if leader == fx.me() || has_response || self.network.load(leader) > 0 {
+            let partitions = self.index.by_leader.of(Some(leader));
+            if partitions.is_empty()
+                || leader == fx.me()
+                || self.network.load(leader) > 0
+                || self.completed.iter().any(|(call, _)| call.to == leader)
+            {
                 continue;
             }
-            let mut positions = Vec::new();
-            for replica in self.replicas.values().filter(|r| r.state.leader == Some(leader)) {
+            let mut positions = Vec::with_capacity(partitions.len());
+            for id in partitions {
+                let replica = &self.replicas[id];
                 if self.network.alarm.is_due(replica.fetch_after, fx) {
                     let is_trusted = replica.has_truncated && trusts_first_answer(fx);
                     positions.push(Position {
@@ -61,6 +66,9 @@ impl Broker {
                 match response.fetched(index) {
                     Some(fetched) => replica.replicate(fetched, &mut self.journal, fx),
                     None => replica.fetch_after = fx.now() + backoff,
+                }
+                if replica.leader.is_some() {
+                    self.log_changed(position.partition);
                 }
             }
         }

@@ -12,6 +12,7 @@ use crate::kafka::api::{Error, Request, Response};
 use crate::kafka::config::Acks;
 use crate::kafka::limits::Limit;
 use crate::kafka::network::Header;
+use crate::kafka::partition_map::sorted;
 use crate::kafka::record::{Batch, Body, OFFSETS};
 use crate::kafka::{Fx, GroupMember, Offsets, TopicPartition};
 
@@ -131,13 +132,15 @@ impl Broker {
 
 /// Finds a group's latest offsets. Fails while one belongs to an open transaction (KIP-447).
 fn committed_offsets(log: &Log, group: u64, wanted: &[TopicPartition]) -> Result<Offsets, Error> {
-    let mut found = Offsets::new();
+    let (mut found, wanted) = (Offsets::new(), sorted(wanted));
     for batch in &log.batches {
         if let Body::Offsets(id, offsets) = &batch.body
             && *id == group
             && !log.producers.is_aborted(batch)
         {
-            for (partition, offset) in offsets.iter().filter(|(id, _)| wanted.contains(id)) {
+            for (partition, offset) in
+                offsets.iter().filter(|(id, _)| wanted.binary_search(id).is_ok())
+            {
                 if log.producers.is_undecided(batch) {
                     return Err(Error::UnstableOffsetCommit);
                 }

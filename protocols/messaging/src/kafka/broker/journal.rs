@@ -119,7 +119,7 @@ impl Broker {
             let logs = self
                 .replicas
                 .iter()
-                .map(|(id, replica)| JournalEntry::Snapshot(*id, Arc::new(replica.log.clone())));
+                .map(|(id, replica)| JournalEntry::Snapshot(id, Arc::new(replica.log.clone())));
             let damaged = journal.was_damaged.then_some(JournalEntry::Damaged);
             fx.rewrite(logs.chain(damaged).map(Into::into).collect());
             journal.page_cache.clear();

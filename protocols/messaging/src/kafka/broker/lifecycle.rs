@@ -56,9 +56,13 @@ impl Broker {
             let request = Request::FetchMetadata { known_version: link.latest.version };
             network.send(link.controller, Lane::Metadata, request, timeout, fx);
         }
-        if network.is_idle(Lane::AlterPartition) && link.latest.version == self.metadata.version {
-            let proposal = |r: &Replica| Some((r.id, r.leader.as_ref()?.proposal.clone()?));
+        if self.index.may_have_proposals
+            && network.is_idle(Lane::AlterPartition)
+            && link.latest.version == self.metadata.version
+        {
+            let proposal = |r: &Replica| Some((r.id, r.proposal()?.clone()));
             let proposals: Vec<_> = self.replicas.values().filter_map(proposal).collect();
+            self.index.may_have_proposals = !proposals.is_empty();
             if !proposals.is_empty() {
                 network.send(
                     link.controller,
@@ -101,15 +105,14 @@ impl Broker {
         }
         let metadata = latest.clone();
         self.metadata = metadata.clone();
-        for (&id, state) in &metadata.partitions {
+        for (id, state) in metadata.partitions.iter() {
             if !state.replicas.contains(&fx.me()) {
                 continue;
             }
             let policy = metadata.policy(id.topic, fx.config());
             let replica = self
                 .replicas
-                .entry(id)
-                .or_insert_with(|| Replica::new(id, Default::default(), policy, fx));
+                .get_or_insert_with(id, || Replica::new(id, Default::default(), policy, fx));
             if replica.update(state, &mut self.journal, fx) {
                 match id.topic {
                     OFFSETS => self.reload_groups(id, fx),
@@ -118,5 +121,6 @@ impl Broker {
                 }
             }
         }
+        self.reindex();
     }
 }

@@ -33,10 +33,12 @@ pub(in crate::kafka) enum Change {
 }
 
 impl Log {
+    #[inline]
     pub(in crate::kafka) fn end(&self) -> u64 {
         self.batches.back().map_or(self.start, |batch| batch.extent.end)
     }
 
+    #[inline]
     pub(super) fn last_epoch(&self) -> Option<u64> {
         self.batches.back().map(|batch| batch.extent.epoch)
     }

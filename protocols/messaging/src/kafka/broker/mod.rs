@@ -5,6 +5,7 @@ mod fetch;
 mod follower;
 mod group;
 mod group_coordinator;
+mod index;
 mod journal;
 mod lifecycle;
 mod log;
@@ -36,6 +37,7 @@ use super::event::ReplicaInfo;
 use super::message::Frame;
 use super::metadata::Metadata;
 use super::network::{Call, Header, Network};
+use super::partition_map::PartitionMap;
 use super::{Bug, ClientInput, DiskRecord, Fx, Kafka, Message, Role, TopicPartition};
 use replica::Replica;
 
@@ -44,7 +46,8 @@ pub(super) struct Broker {
     /// Empty until the controller has registered this process.
     metadata: Arc<Metadata>,
     lifecycle: lifecycle::Lifecycle,
-    replicas: SortedMap<TopicPartition, Replica>,
+    replicas: PartitionMap<Replica>,
+    index: index::Index,
     journal: journal::Journal,
     sockets: sockets::Sockets,
     network: Network,
@@ -63,17 +66,16 @@ impl Broker {
     pub(super) fn boot(disk: &[Survivor<DiskRecord>], fx: &mut Fx<'_>) -> Broker {
         let (journal, logs) = journal::Journal::recover(disk, fx);
         let lifecycle = lifecycle::Lifecycle::new(fx);
-        let mut replicas = SortedMap::new();
+        let mut replicas = PartitionMap::default();
         for (id, log) in logs {
-            replicas.insert(
-                id,
-                Replica::new(id, log, lifecycle.latest.policy(id.topic, fx.config()), fx),
-            );
+            let policy = lifecycle.latest.policy(id.topic, fx.config());
+            replicas.get_or_insert_with(id, || Replica::new(id, log, policy, fx));
         }
         let mut broker = Broker {
             metadata: Arc::default(),
             lifecycle,
             replicas,
+            index: Default::default(),
             journal,
             sockets: Default::default(),
             network: Network::default(),
@@ -158,9 +160,7 @@ impl Broker {
 
     /// Reveals the writes so far to other nodes.
     fn publish(&mut self, fx: &mut Fx<'_>) {
-        for replica in self.replicas.values_mut() {
-            replica.advance_high_watermark(&self.metadata, fx);
-        }
+        self.advance_high_watermarks(fx);
         self.complete_responses(fx);
         self.complete_fetches(fx);
         self.send_markers(fx);
@@ -216,11 +216,13 @@ impl Broker {
         for (index, (period, task)) in tasks.into_iter().enumerate() {
             if self.network.alarm.every(period, &mut self.last_runs[index], fx) {
                 task(self, fx);
+                self.reindex();
             }
         }
     }
 
     /// The replica of a partition that this broker leads.
+    #[inline]
     fn led(&self, partition: TopicPartition) -> Option<&Replica> {
         self.replicas.get(&partition).filter(|replica| replica.leader.is_some())
     }

@@ -68,7 +68,9 @@ impl Broker {
         fx: &mut Fx<'_>,
     ) -> Result<u64, Error> {
         let replica = self.replicas.get_mut(&partition).filter(|replica| replica.leader.is_some());
-        replica.ok_or(Error::NotLeader)?.append(batch, acks, &mut self.journal, fx)
+        let offset = replica.ok_or(Error::NotLeader)?.append(batch, acks, &mut self.journal, fx)?;
+        self.log_changed(partition);
+        Ok(offset)
     }
 
     /// Sends a coordinator's response once everything now in its partition is committed.

@@ -82,6 +82,14 @@ impl Replica {
         self.state.isr.len() < self.policy.min_isr
     }
 
+    pub(super) fn has_uncommitted(&self) -> bool {
+        self.leader.is_some() && self.log.end() != self.log.high_watermark
+    }
+
+    pub(super) fn proposal(&self) -> Option<&IsrProposal> {
+        self.leader.as_ref()?.proposal.as_ref()
+    }
+
     pub(super) fn info(&self) -> ReplicaInfo {
         ReplicaInfo {
             partition: self.id,
@@ -169,11 +177,10 @@ impl Replica {
         let Some(follower) = leader.followers.iter_mut().find(is_sender) else { return };
         // Under constant load, a healthy follower only reaches the log end of its previous fetch.
         let this_fetch = (fx.now(), self.log.end());
-        for (time, end) in follower.last_fetch.replace(this_fetch).into_iter().chain([this_fetch]) {
-            if offset >= end {
-                follower.caught_up = Some(time);
-            }
-        }
+        let last_fetch = follower.last_fetch.replace(this_fetch);
+        let reached = |(time, end)| (offset >= end).then_some(time);
+        follower.caught_up =
+            reached(this_fetch).or_else(|| last_fetch.and_then(reached)).or(follower.caught_up);
         (follower.end, follower.broker_epoch) = (Some(offset), broker_epoch);
         if !self.state.isr.contains(&broker)
             && leader.proposal.is_none()

@@ -215,7 +215,7 @@ fn isr_is_unfenced(
     for (partition, state) in metadata.partitions.iter().filter(|(_, state)| state.leader.is_some())
     {
         if let Some(broker) = state.isr.iter().find(|id| metadata.brokers[id.index()].is_fenced) {
-            let name = cluster.config().partition_name(*partition);
+            let name = cluster.config().partition_name(partition);
             return Checked::Violated(format!("{broker:?} is fenced, but in the ISR of {name}"));
         }
     }

@@ -7,7 +7,8 @@ use super::{Acks, Config, OFFSETS, TRANSACTIONS};
 
 const MAX_TOPICS: usize = 100;
 const MAX_BROKERS: u16 = 100;
-const MAX_REPLICAS: u64 = 10_000;
+const MAX_PARTITIONS: u64 = 10_000;
+const MAX_REPLICAS: u64 = 50_000;
 
 fn error(key: &'static str, message: &str, help: &str) -> Remark {
     Remark { is_error: true, key, message: message.to_owned(), help: help.to_owned() }
@@ -154,7 +155,7 @@ pub(super) fn cluster(config: &Config, counts: &[u32]) -> Vec<Remark> {
         remarks.push(error("racks", &message, "name the rack of every broker"));
     }
     remarks.extend(internal_topics(config, brokers, counts[3]));
-    let mut total = 0_u32;
+    let (mut all_partitions, mut all_replicas) = (0_u32, 0_u32);
     for (id, topic) in config.topics().take(MAX_TOPICS) {
         let policy = config.policy(id, MAX_BROKERS);
         let has = format!("topic {:?} has a replication factor of {}", topic.name, policy.replicas);
@@ -171,9 +172,16 @@ pub(super) fn cluster(config: &Config, counts: &[u32]) -> Vec<Remark> {
             remarks.push(warning(key, &message, "add replicas"));
         }
         let partitions = topic.grow.as_ref().map_or(policy.partitions, |grow| grow.partitions);
-        total = total.saturating_add(u32::from(partitions) * u32::from(policy.replicas));
+        all_partitions += u32::from(partitions);
+        all_replicas =
+            all_replicas.saturating_add(u32::from(partitions) * u32::from(policy.replicas));
     }
-    remarks.extend(limits::product("topic", "partition replicas", &[total], MAX_REPLICAS));
+    let is_default = config.topic.iter().all(|t| t.partitions.is_none() && t.grow.is_none());
+    let key = if is_default { "broker.num.partitions" } else { "topic" };
+    remarks.extend(
+        limits::product(key, "partitions", &[all_partitions], MAX_PARTITIONS)
+            .or_else(|| limits::product(key, "partition replicas", &[all_replicas], MAX_REPLICAS)),
+    );
     remarks
 }
 

@@ -4,8 +4,10 @@ use std::cmp::Reverse;
 
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sort::CompactSort;
+use rehearsal_sim::sorted::SortedMap;
 
 use crate::kafka::config::Strategy;
+use crate::kafka::partition_map::sorted;
 use crate::kafka::{TopicId, TopicPartition};
 
 /// What a member reports when it joins a group.
@@ -53,10 +55,10 @@ pub(super) fn withhold_moved(
     members: &[Subscription],
     mut target: Vec<Vec<TopicPartition>>,
 ) -> Vec<Vec<TopicPartition>> {
+    let any = sorted(&Vec::from_iter(members.iter().flat_map(|member| &member.owned).copied()));
     for (member, share) in members.iter().zip(&mut target) {
-        share.retain(|id| {
-            member.owned.contains(id) || members.iter().all(|other| !other.owned.contains(id))
-        });
+        let own = sorted(&member.owned);
+        share.retain(|id| own.binary_search(id).is_ok() || any.binary_search(id).is_err());
     }
     target
 }
@@ -99,9 +101,10 @@ fn round_robin(
 /// while two loads differ by more than one.
 fn sticky(members: &[Subscription], partitions: &[TopicPartition]) -> Vec<Vec<TopicPartition>> {
     let (mut shares, mut unowned) = (vec![Vec::new(); members.len()], Vec::new());
+    let owned: Vec<_> = members.iter().map(|member| sorted(&member.owned)).collect();
     for partition in partitions {
         let owner = subscribers(members, partition.topic)
-            .find(|index| members[*index].owned.contains(partition));
+            .find(|index| owned[*index].binary_search(partition).is_ok());
         owner.map_or(&mut unowned, |owner| &mut shares[owner]).push(*partition);
     }
     let least_loaded = |shares: &[Vec<_>], topic| {
@@ -113,16 +116,25 @@ fn sticky(members: &[Subscription], partitions: &[TopicPartition]) -> Vec<Vec<To
             shares[member].push(partition);
         }
     }
+    // The most loaded member gives up its highest partition number first.
+    let rank = |id: &TopicPartition| (id.partition, id.topic);
+    shares.iter_mut().for_each(|share| share.compact_sort_by_key(rank));
     loop {
-        let held =
-            (0..shares.len()).flat_map(|from| shares[from].iter().map(move |id| (from, *id)));
-        let best = held
-            .filter_map(|(from, id)| Some((from, least_loaded(&shares, id.topic)?, id)))
-            .filter(|(from, to, _)| shares[*from].len() > shares[*to].len() + 1)
-            .min_by_key(|(from, _, id)| Reverse((shares[*from].len(), id.partition, id.topic)));
-        let Some((from, to, partition)) = best else { break };
-        shares[from].retain(|other| *other != partition);
-        shares[to].push(partition);
+        let mut takers = SortedMap::new();
+        let mut taker =
+            |topic| *takers.entry(topic).or_insert_with(|| least_loaded(&shares, topic));
+        let least = shares.iter().map(Vec::len).min().unwrap_or(0);
+        let givers = shares.iter().enumerate().filter(|(_, share)| share.len() > least + 1);
+        let moves = givers.filter_map(|(from, share)| {
+            share.iter().enumerate().rev().find_map(|(index, id)| {
+                let to = taker(id.topic).filter(|to| share.len() > shares[*to].len() + 1)?;
+                Some((Reverse((share.len(), rank(id))), from, index, to))
+            })
+        });
+        let Some((_, from, index, to)) = moves.min() else { break };
+        let partition = shares[from].remove(index);
+        let place = shares[to].partition_point(|other| rank(other) < rank(&partition));
+        shares[to].insert(place, partition);
     }
     shares.iter_mut().for_each(|share| share.sort_unstable());
     shares

@@ -71,6 +71,12 @@ impl Cursor {
         self.buffer.clear();
     }
 
+    fn wants_fetch(&self) -> bool {
+        self.buffer.is_empty()
+            && !self.needs_committed_offset
+            && (!self.is_paused || self.next.is_none())
+    }
+
     fn push(&mut self, partition: TopicPartition, batch: &Batch) {
         let next = self.next.unwrap_or(0);
         if let Body::Records(records) = &batch.body {
@@ -114,18 +120,18 @@ impl Consumer {
 
     /// Keeps one fetch in flight to each leader, for the partitions whose buffers are empty.
     pub(super) fn send_fetches(&mut self, fx: &mut Fx<'_>) {
+        let mut fetchable = None;
         for broker in fx.all(Role::Broker) {
             if self.network.load(broker) > 0 {
                 continue;
             }
             let mut positions = Vec::new();
-            for (&partition, cursor) in &self.cursors {
-                if cursor.buffer.is_empty()
-                    && !cursor.needs_committed_offset
-                    && (!cursor.is_paused || cursor.next.is_none())
-                    && self.discovery.leader(partition) == Some(broker)
-                    && self.network.alarm.is_due(cursor.retry_at, fx)
-                {
+            let fetchable = fetchable.get_or_insert_with(|| {
+                let wanted = self.cursors.iter().filter(|(_, cursor)| cursor.wants_fetch());
+                Vec::from_iter(wanted.map(|(id, cursor)| (self.discovery.leader(*id), *id, cursor)))
+            });
+            for &(leader, partition, cursor) in &*fetchable {
+                if leader == Some(broker) && self.network.alarm.is_due(cursor.retry_at, fx) {
                     let leader_epoch = self.discovery.metadata.partitions[&partition].leader_epoch;
                     positions.push(Position {
                         partition,

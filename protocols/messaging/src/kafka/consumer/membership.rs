@@ -12,6 +12,7 @@ use super::{Consumer, ConsumerEvent, Subscription};
 use crate::kafka::api::{Error, Join, Request, Response};
 use crate::kafka::config::Strategy;
 use crate::kafka::network::{Call, Lane};
+use crate::kafka::partition_map::sorted;
 use crate::kafka::record::OFFSETS;
 use crate::kafka::{Fx, Offsets, TopicId, TopicPartition};
 
@@ -152,9 +153,10 @@ impl Consumer {
         kept: &[TopicPartition],
         event: fn(Vec<TopicPartition>) -> ConsumerEvent,
     ) -> bool {
-        let released: Vec<_> =
-            self.cursors.keys().filter(|id| !kept.contains(id)).copied().collect();
-        self.cursors.retain(|id, _| kept.contains(id));
+        let kept = sorted(kept);
+        let is_kept = |id: &TopicPartition| kept.binary_search(id).is_ok();
+        let released: Vec<_> = self.cursors.keys().filter(|id| !is_kept(id)).copied().collect();
+        self.cursors.retain(|id, _| is_kept(id));
         let is_any = !released.is_empty();
         self.events.extend(is_any.then(|| event(released)));
         is_any
@@ -259,8 +261,10 @@ impl Consumer {
                 self.events.push_back(ConsumerEvent::Committed(offsets.clone()));
             }
             (Request::OffsetFetch(_, partitions), Response::CommittedOffsets(offsets)) => {
-                for (partition, cursor) in &mut self.cursors {
-                    if cursor.needs_committed_offset && partitions.contains(partition) {
+                for partition in partitions {
+                    if let Some(cursor) = self.cursors.get_mut(partition)
+                        && cursor.needs_committed_offset
+                    {
                         cursor.seek(offsets.get(partition).copied());
                     }
                 }
@@ -314,7 +318,7 @@ impl Consumer {
         let is_wanted =
             |id: &TopicPartition| members.iter().any(|member| member.topics.contains(&id.topic));
         let partitions: Vec<_> =
-            self.discovery.metadata.partitions.keys().copied().filter(is_wanted).collect();
+            self.discovery.metadata.partitions.keys().filter(is_wanted).collect();
         let shares = match self.assignor.filter(|_| !members.is_empty()) {
             Some(custom) => withhold_moved(&members, custom(&members, &partitions)),
             None => self.config.partition_assignment_strategy.assign(&members, &partitions),

@@ -21,6 +21,7 @@ use super::api::Request;
 use super::config::ConsumerConfig;
 use super::discovery::Discovery;
 use super::network::Network;
+use super::partition_map::sorted;
 use super::{ClientInput, Fx, Offsets, TopicPartition};
 
 /// Reads the partitions that a group or the application assigns to it.
@@ -91,7 +92,8 @@ impl Consumer {
 
     /// Replaces the assignment, without a group. Partitions that stay keep their positions.
     pub fn assign(&mut self, partitions: &[TopicPartition], fx: &mut Fx<'_>) {
-        self.cursors.retain(|partition, _| partitions.contains(partition));
+        let kept = sorted(partitions);
+        self.cursors.retain(|partition, _| kept.binary_search(partition).is_ok());
         partitions.iter().for_each(|partition| _ = self.cursors.entry(*partition).or_default());
         self.run(fx);
     }

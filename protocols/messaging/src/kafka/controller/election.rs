@@ -64,7 +64,7 @@ impl Metadata {
     }
 
     fn change_all(&mut self, config: &Config, edit: impl Fn(&mut PartitionState)) {
-        for partition in self.partitions.keys().copied().collect::<Vec<_>>() {
+        for partition in self.partitions.keys().collect::<Vec<_>>() {
             self.change(partition, config, &edit);
         }
     }
@@ -106,7 +106,7 @@ impl Metadata {
         }
         if new != *old {
             new.partition_epoch = old.partition_epoch + 1;
-            self.partitions.insert(partition, new);
+            *self.partitions.get_mut(&partition).expect("it was read above") = new;
         }
     }
 }

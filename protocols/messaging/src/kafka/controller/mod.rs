@@ -160,7 +160,7 @@ impl Controller {
             up < metadata.policy(id.topic, reach.config).min_isr
                 || (state.leader.is_none() && up < state.replicas.len())
         })?;
-        Some(format!("{} needs a replica that is down", reach.config.partition_name(*id)))
+        Some(format!("{} needs a replica that is down", reach.config.partition_name(id)))
     }
 
     pub(super) fn view(&self, view: &mut View) {
@@ -235,8 +235,8 @@ impl Active {
 
 /// Updates the metrics and plots. Of internal topics, only unclean elections count.
 fn report(old: &Metadata, new: &Metadata, fx: &mut Fx<'_>) {
-    for (partition, state) in &new.partitions {
-        let before = old.partitions.get(partition).unwrap_or(state);
+    for (partition, state) in new.partitions.iter() {
+        let before = old.partitions.get(&partition).unwrap_or(state);
         fx.count("unclean_elections", (state.unclean_epoch != before.unclean_epoch).into());
         if partition.is_internal() {
             continue;
@@ -250,10 +250,6 @@ fn report(old: &Metadata, new: &Metadata, fx: &mut Fx<'_>) {
         fx.count("isr_shrinks", (state.isr.len() < before.isr.len()).into());
         fx.count("isr_expands", (state.isr.len() > before.isr.len()).into());
         let size = state.leader.map_or(0, |_| state.isr.len() as u64);
-        fx.min_level_of(
-            &fx.config().partition_name(*partition).into(),
-            "ISR size (replicas)",
-            size,
-        );
+        fx.min_level_of(&fx.config().partition_name(partition).into(), "ISR size (replicas)", size);
     }
 }

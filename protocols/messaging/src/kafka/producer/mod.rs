@@ -9,12 +9,14 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use rehearsal_sim::sorted::SortedMap;
+use rehearsal_sim::time::LocalTime;
 
 use super::api::Request;
 use super::config::{Acks, ProducerConfig};
 use super::discovery::Discovery;
 use super::limits::Limit;
 use super::network::Network;
+use super::partition_map::{ByLeader, PartitionMap};
 use super::{ClientInput, Fx, ProducerId, Record, TopicId, TopicPartition};
 pub(super) use partitioner::Route;
 use transaction::Transaction;
@@ -33,7 +35,11 @@ pub struct Producer {
     /// Records that wait for the first metadata.
     unrouted: Vec<(TopicId, Option<u16>, Record)>,
     sticky: SortedMap<TopicId, partitioner::Sticky>,
-    partitions: SortedMap<TopicPartition, accumulator::Accumulator>,
+    partitions: PartitionMap<accumulator::Accumulator>,
+    /// The partitions that have batches, by their leader in the current metadata.
+    queued: ByLeader,
+    /// No batch was created before this time.
+    oldest: LocalTime,
     /// The number of records that are neither acknowledged nor failed.
     buffered: u64,
     events: VecDeque<ProducerEvent>,
@@ -94,7 +100,9 @@ impl Producer {
             transaction: transactional_id.map(Transaction::new),
             unrouted: Vec::new(),
             sticky: SortedMap::new(),
-            partitions: SortedMap::new(),
+            partitions: PartitionMap::default(),
+            queued: ByLeader::default(),
+            oldest: fx.now(),
             buffered: 0,
             events: transactional_id
                 .is_none()
@@ -175,19 +183,22 @@ impl Producer {
                 }
                 _ => self.sticky.entry(topic).or_default().next(topic, metadata, config, fx),
             };
-            self.partitions
-                .entry(TopicPartition::new(topic, number))
-                .or_default()
-                .push(record, config, fx);
+            let id = TopicPartition::new(topic, number);
+            let queue = self.partitions.get_or_insert_with(id, Default::default);
+            if queue.oldest().is_none() {
+                self.queued.insert(metadata.leader(id), id);
+            }
+            queue.push(record, config, fx);
         }
     }
 
     /// Ends the linger of all batches.
     pub fn flush(&mut self, fx: &mut Fx<'_>) {
-        self.partitions
-            .values_mut()
-            .filter(|queue| !queue.open.is_empty())
-            .for_each(|queue| queue.seal());
+        for id in self.queued.iter() {
+            if let Some(queue) = self.partitions.get_mut(&id).filter(|q| !q.open.is_empty()) {
+                queue.seal();
+            }
+        }
         self.run(fx);
     }
 
@@ -229,6 +240,9 @@ impl Producer {
             match &*call.request {
                 Request::Metadata => {
                     self.discovery.on_response(call.to, &response, fx);
+                    for id in std::mem::take(&mut self.queued).iter() {
+                        self.queued.insert(self.discovery.metadata.leader(id), id);
+                    }
                     for (topic, partition, record) in std::mem::take(&mut self.unrouted) {
                         self.route(topic, partition, [record], fx);
                     }

@@ -14,8 +14,11 @@ use crate::kafka::{Fx, ProducerId, Role, TopicPartition};
 impl Producer {
     pub(super) fn send_batches(&mut self, fx: &mut Fx<'_>) {
         let limit = self.config.max_in_flight_requests_per_connection as usize;
+        if self.buffered == 0 {
+            return;
+        }
         for broker in fx.all(Role::Broker) {
-            while self.buffered > 0
+            while !(self.queued.of(Some(broker)).is_empty() && self.queued.of(None).is_empty())
                 && self.network.load(broker) < limit
                 && let Some(ready) = self.ready_batches(broker, fx)
             {
@@ -26,17 +29,21 @@ impl Producer {
 
     /// One batch per partition of a broker, once any of them is full or has lingered.
     fn ready_batches(&mut self, broker: NodeId, fx: &mut Fx<'_>) -> Option<PerPartition<usize>> {
+        let next = |id: &TopicPartition| self.partitions[id].next(broker, &self.config);
+        if self.queued.of(None).iter().any(|id| next(id).is_some()) {
+            self.discovery.expire();
+        }
         let (mut ready, mut is_due) = (Vec::new(), false);
         let alarm = &mut self.network.alarm;
-        for (&partition, queue) in &self.partitions {
+        for partition in self.queued.of(Some(broker)) {
+            let queue = &self.partitions[partition];
             if let Some(index) = queue.next(broker, &self.config)
-                && self.discovery.leader(partition) == Some(broker)
-                && self.transaction.as_ref().is_none_or(|open| open.added.contains(&partition))
+                && self.transaction.as_ref().is_none_or(|open| open.added.contains(partition))
                 && queue.sealed.get(index).is_none_or(|batch| alarm.is_due(batch.retry_at, fx))
             {
                 is_due |= index < queue.sealed.len()
                     || alarm.is_due(queue.opened + self.config.linger_ms.span(), fx);
-                ready.push((partition, index));
+                ready.push((*partition, index));
             }
         }
         is_due.then_some(ready)
@@ -107,7 +114,7 @@ impl Producer {
     }
 
     fn retry(&mut self, partition: TopicPartition, index: usize, error: Error, fx: &mut Fx<'_>) {
-        let queue = self.partitions.entry(partition).or_default();
+        let queue = self.partitions.get_or_insert_with(partition, Default::default);
         let batch = &mut queue.sealed[index];
         // If no earlier batch can fill the gap, it expired or the broker lost it.
         let has_gap = batch.in_flight.take().is_some_and(|sent| sent.was_oldest)
@@ -134,13 +141,24 @@ impl Producer {
     /// Fails the batches that are older than `delivery.timeout.ms`.
     pub(super) fn expire_batches(&mut self, fx: &mut Fx<'_>) {
         let timeout = self.config.delivery_timeout_ms.span();
-        while let Some((&partition, queue)) = self.partitions.iter_mut().find(|(_, queue)| {
-            queue.oldest().is_some_and(|created| self.network.alarm.is_due(created + timeout, fx))
-        }) {
-            if queue.sealed.is_empty() {
-                queue.seal();
+        if self.network.alarm.covers(self.oldest + timeout, fx) {
+            return;
+        }
+        self.oldest = fx.now();
+        let mut partitions: Vec<_> = self.queued.iter().collect();
+        partitions.sort_unstable();
+        for partition in partitions {
+            while let Some(created) = self.partitions[&partition].oldest() {
+                if !self.network.alarm.is_due(created + timeout, fx) {
+                    self.oldest = self.oldest.min(created);
+                    break;
+                }
+                let queue = self.queue(partition);
+                if queue.sealed.is_empty() {
+                    queue.seal();
+                }
+                self.complete(partition, 0, Err(Error::RequestTimedOut));
             }
-            self.complete(partition, 0, Err(Error::RequestTimedOut));
         }
     }
 
@@ -151,6 +169,9 @@ impl Producer {
         result: Result<Option<u64>, Error>,
     ) {
         let records = self.queue(partition).sealed.remove(index).expect("a sealed batch").records;
+        if self.partitions[&partition].oldest().is_none() {
+            self.queued.remove(self.discovery.metadata.leader(partition), partition);
+        }
         self.buffered -= records.len() as u64;
         if let Some(transaction) = &mut self.transaction {
             transaction.has_failed_batch |= result.is_err();
@@ -162,6 +183,6 @@ impl Producer {
     }
 
     fn queue(&mut self, partition: TopicPartition) -> &mut Accumulator {
-        self.partitions.entry(partition).or_default()
+        self.partitions.get_mut(&partition).expect("a record was routed to it")
     }
 }

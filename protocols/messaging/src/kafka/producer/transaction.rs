@@ -100,14 +100,14 @@ impl Producer {
             let timeout = self.config.transaction_timeout_ms.span();
             return Some(Request::InitProducerId { id, timeout, current: self.id });
         };
-        let written =
-            self.partitions.iter().filter(|(_, queue)| queue.oldest().is_some()).map(|(id, _)| *id);
         let groups = transaction
             .offsets
             .iter()
             .map(|(member, _)| self.discovery.metadata.coordinating(OFFSETS, member.group));
-        let partitions: Vec<_> =
-            written.chain(groups).filter(|id| !transaction.added.contains(id)).collect();
+        let is_new = |id: &TopicPartition| !transaction.added.contains(id);
+        let mut partitions: Vec<_> = self.queued.iter().filter(is_new).collect();
+        partitions.sort_unstable();
+        partitions.extend(groups.filter(is_new));
         if !partitions.is_empty() {
             Some(Request::AddPartitionsToTxn { id, producer, partitions })
         } else if let Some((member, offsets)) = transaction.offsets.front().cloned() {

@@ -12,25 +12,22 @@ pub(super) fn assign(
         |_, _| true,
     ];
     let mut assigned = vec![Vec::new(); members.len()];
-    let mut unassigned = partitions.to_vec();
+    let topics = partitions.chunk_by(|a, b| a.topic == b.topic);
+    let mut topics: Vec<_> =
+        topics.map(|tasks| (tasks.len(), tasks.to_vec(), vec![0; members.len()])).collect();
     for prefers in preferences {
-        unassigned.retain(|task| {
-            let load = |tasks: &[TopicPartition]| {
-                tasks.iter().filter(|other| other.topic == task.topic).count()
-            };
-            let capacity = load(partitions).div_ceil(members.len().max(1));
-            let candidates = members
-                .iter()
-                .zip(&mut assigned)
-                .filter(|(member, tasks)| prefers(member, task) && load(tasks) < capacity);
-            let Some((_, tasks)) =
-                candidates.min_by_key(|(member, tasks)| (load(tasks), member.node))
-            else {
-                return true;
-            };
-            tasks.push(*task);
-            false
-        });
+        for (count, unassigned, loads) in &mut topics {
+            let capacity = count.div_ceil(members.len().max(1));
+            unassigned.retain(|task| {
+                let candidates = (0..members.len())
+                    .filter(|index| loads[*index] < capacity && prefers(&members[*index], task));
+                let best = candidates.min_by_key(|index| (loads[*index], members[*index].node));
+                let Some(index) = best else { return true };
+                assigned[index].push(*task);
+                loads[index] += 1;
+                false
+            });
+        }
     }
     assigned
 }

@@ -122,7 +122,7 @@ impl Instance {
                 store.close(&mut self.clients, fx);
                 self.stores.remove(&partition);
             }
-            if is_owner || standbys.contains(&partition) {
+            if is_owner || standbys.binary_search(&partition).is_ok() {
                 let store = self
                     .stores
                     .entry(partition)
