@@ -12,6 +12,9 @@ use crate::chart::timeline::Timeline;
 use crate::chart::{Figure, Quantity};
 use crate::format::{capitalize, span};
 
+/// A plot with more series shows only the most extreme ones.
+const MAX_LANES: usize = 64;
+
 /// The stored name, title and description of each standard series.
 const STANDARD: [(&str, &str, &str); 5] = [
     ("records", "Throughput", "Records processed at each stage."),
@@ -51,6 +54,23 @@ fn all_lanes(record: &Record) -> impl Iterator<Item = &(String, Vec<u64>)> {
     record.courses.iter().flat_map(|course| &course.lanes)
 }
 
+/// The lanes to draw, and a sentence for the caption if there are more.
+fn select(lanes: &[(String, Vec<u64>)], is_min: bool) -> (Vec<&(String, Vec<u64>)>, String) {
+    if lanes.len() <= MAX_LANES {
+        return (lanes.iter().collect(), String::new());
+    }
+    let rank = |(index, (_, buckets)): (usize, &(String, Vec<u64>))| match is_min {
+        true => (buckets.iter().fold(0, |sum: u64, value| sum.saturating_add(*value)), index),
+        false => (u64::MAX - buckets.iter().max().unwrap_or(&0), index),
+    };
+    let mut ranks: Vec<_> = lanes.iter().enumerate().map(rank).collect();
+    ranks.compact_sort_by_key(|rank| *rank);
+    let criterion = if is_min { "lowest mean" } else { "highest peak" };
+    let omission =
+        format!(" Shows the {MAX_LANES} of {} series with the {criterion}.", lanes.len());
+    (ranks[..MAX_LANES].iter().map(|(_, index)| &lanes[*index]).collect(), omission)
+}
+
 pub(super) fn figure(record: &Record, course: &Course) -> Option<Figure> {
     let is_min = course.name.ends_with(":min");
     let name = course.name.trim_end_matches(":min");
@@ -67,8 +87,9 @@ pub(super) fn figure(record: &Record, course: &Course) -> Option<Figure> {
         }
         (false, None) => (Quantity::metric(name, &title), 1.0),
     };
+    let (shown, omission) = select(&course.lanes, is_min);
     let mut lanes = Vec::new();
-    for (name, buckets) in &course.lanes {
+    for (name, buckets) in shown {
         let values = buckets.iter().map(|value| real(*value) / divisor).collect();
         lanes.push(AreaLane { name, layers: vec![values] });
     }
@@ -76,7 +97,7 @@ pub(super) fn figure(record: &Record, course: &Course) -> Option<Figure> {
     lanes.compact_sort_by_key(|lane| all_lanes(record).position(|(name, _)| name == lane.name));
     let standard = STANDARD.iter().find(|(name, ..)| *name == course.name);
     let caption = format!(
-        "{} {} per {} interval; all lanes use the same scale.",
+        "{} {} per {} interval; all lanes use the same scale.{omission}",
         standard.map_or("", |(.., description)| description),
         if course.is_sum {
             "Mean"
@@ -89,4 +110,21 @@ pub(super) fn figure(record: &Record, course: &Course) -> Option<Figure> {
     );
     let chart = lanes::areas(&Timeline::of(record), course.bucket_ns, &[quantity], &lanes)?;
     Some(chart.titled(&title, caption.trim_start()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn of_too_many_lanes_the_extreme_ones_are_drawn() {
+        let mut lanes: Vec<_> = (0..200).map(|number| (format!("p{number}"), vec![3, 3])).collect();
+        (lanes[150].1, lanes[199].1) = (vec![3, 9], vec![3, 1]);
+        for (is_min, name) in [(false, "p150"), (true, "p199")] {
+            let (shown, caption) = select(&lanes, is_min);
+            assert_eq!((shown.len(), shown[0].0.as_str()), (MAX_LANES, name));
+            assert!(caption.contains("64 of 200"), "{caption}");
+        }
+        assert_eq!(select(&lanes[..MAX_LANES], false).1, "");
+    }
 }
