@@ -10,7 +10,7 @@ settings! {
     #[schemars(extend("x-properties" = unmodelled::BROKER))]
     BrokerConfig {
         /// Partitions of a topic that does not set its own number. Default 1.
-        #[schemars(range(min = 1, max = 1000))]
+        #[schemars(range(min = 1, max = 10_000))]
         #[serde(deserialize_with = "positive")]
         "num.partitions" num_partitions: u16 = 1,
         /// Replicas of a topic that does not set its own number. Default 1.
@@ -33,6 +33,7 @@ settings! {
         /// Interval between those preferred leader elections. Default 300.
         #[schemars(range(min = 1))]
         #[serde(deserialize_with = "positive")]
+        #[schemars(extend("x-unit" = "s"))]
         "leader.imbalance.check.interval.seconds"
         leader_imbalance_check_interval_seconds: u32 = 300,
         /// A follower that has not caught up for this long leaves the ISR. The leader checks twice
@@ -90,10 +91,13 @@ settings! {
         /// How old records are removed. Default "delete".
         "log.cleanup.policy" log_cleanup_policy: CleanupPolicy = CleanupPolicy::Delete,
         /// Age at which records are deleted, or -1 for no limit. Default 168.
+        #[schemars(extend("x-unit" = "h"))]
         "log.retention.hours" log_retention_hours: i64 = 168,
         /// Overrides `log.retention.hours`. Default: unset.
+        #[schemars(extend("x-unit" = "m"))]
         "log.retention.minutes" log_retention_minutes: Option<i64> = None,
         /// Overrides `log.retention.minutes`. Default: unset.
+        #[schemars(extend("x-unit" = "ms"))]
         "log.retention.ms" log_retention_ms: Option<i64> = None,
         /// Size of a partition above which records are deleted, or -1 for no limit. Default -1.
         "log.retention.bytes" log_retention_bytes: i64 = -1,
@@ -184,7 +188,7 @@ settings! {
         /// The topic's name. Default "events".
         "name" name: String = "events".to_owned(),
         /// Number of partitions. Default: `num.partitions`.
-        #[schemars(range(min = 1, max = 1000))]
+        #[schemars(range(min = 1, max = 10_000))]
         #[serde(deserialize_with = "positive")]
         "partitions" partitions: Option<u16> = None,
         /// Number of replicas. Default: `default.replication.factor`.
@@ -200,6 +204,7 @@ settings! {
         /// How old records are removed. Default: `log.cleanup.policy`.
         "cleanup.policy" cleanup_policy: Option<CleanupPolicy> = None,
         /// Age at which records are deleted, or -1. Default: `log.retention.ms`.
+        #[schemars(extend("x-unit" = "ms"))]
         "retention.ms" retention_ms: Option<i64> = None,
         /// Size above which records are deleted, or -1. Default: `log.retention.bytes`.
         "retention.bytes" retention_bytes: Option<i64> = None,
@@ -227,7 +232,7 @@ settings! {
         /// Time of the change. Default 0s.
         "at" at: Span = Span::ZERO,
         /// The new total. Default 2.
-        #[schemars(range(min = 2, max = 1000))]
+        #[schemars(range(min = 2, max = 10_000))]
         "partitions" partitions: u16 = 2,
     }
 }

@@ -68,6 +68,7 @@ impl Accumulator {
     /// The index of the batch that may go to `leader` next; `sealed.len()` means the open batch.
     ///
     /// A producer that guarantees order pipelines only behind first attempts to the same leader.
+    #[inline]
     pub(super) fn next(&self, leader: NodeId, config: &ProducerConfig) -> Option<usize> {
         let keeps_order =
             config.is_idempotent() || config.max_in_flight_requests_per_connection == 1;

@@ -17,23 +17,30 @@ impl Producer {
         if self.buffered == 0 {
             return;
         }
+        let mut ready = Vec::new();
         for broker in fx.all(Role::Broker) {
             while !(self.queued.of(Some(broker)).is_empty() && self.queued.of(None).is_empty())
                 && self.network.load(broker) < limit
-                && let Some(ready) = self.ready_batches(broker, fx)
+                && self.collect_ready(broker, &mut ready, fx)
             {
                 self.produce(broker, &ready, fx);
             }
         }
     }
 
-    /// One batch per partition of a broker, once any of them is full or has lingered.
-    fn ready_batches(&mut self, broker: NodeId, fx: &mut Fx<'_>) -> Option<PerPartition<usize>> {
+    /// Lists one batch per partition of a broker, and returns whether any is full or has lingered.
+    fn collect_ready(
+        &mut self,
+        broker: NodeId,
+        ready: &mut PerPartition<usize>,
+        fx: &mut Fx<'_>,
+    ) -> bool {
         let next = |id: &TopicPartition| self.partitions[id].next(broker, &self.config);
         if self.queued.of(None).iter().any(|id| next(id).is_some()) {
             self.discovery.expire();
         }
-        let (mut ready, mut is_due) = (Vec::new(), false);
+        ready.clear();
+        let mut is_due = false;
         let alarm = &mut self.network.alarm;
         for partition in self.queued.of(Some(broker)) {
             let queue = &self.partitions[partition];
@@ -46,7 +53,7 @@ impl Producer {
                 ready.push((*partition, index));
             }
         }
-        is_due.then_some(ready)
+        is_due
     }
 
     fn produce(&mut self, broker: NodeId, ready: &PerPartition<usize>, fx: &mut Fx<'_>) {
