@@ -21,6 +21,7 @@ mod conditional;
 #[doc(hidden)]
 pub mod control;
 mod diagnose;
+mod durations;
 #[cfg(feature = "full")]
 #[doc(hidden)]
 pub mod exercise;
@@ -61,6 +62,8 @@ mod tree;
 pub mod validation;
 mod values;
 
+#[doc(hidden)]
+pub use durations::metric_bound;
 #[cfg(feature = "full")]
 pub use faults_page::faults;
 pub use load::{

@@ -61,7 +61,11 @@ impl<'a> Desk<'a> {
         self.peel(path, value, known, deserialize)
     }
 
-    fn table_without(&mut self, path: &Path, excluded: &BTreeSet<String>) -> Option<Value> {
+    pub(crate) fn table_without(
+        &mut self,
+        path: &Path,
+        excluded: &BTreeSet<String>,
+    ) -> Option<Value> {
         let mut value = self.table_value(path)?;
         value.as_object_mut().expect("a table").retain(|key, _| !excluded.contains(key));
         Some(value)

@@ -322,7 +322,10 @@ pub(crate) fn kind(root: &Value, schema: &Value) -> String {
         return choices.join(" or ");
     }
     match schema["type"].as_str() {
-        Some("integer") => "integer".into(),
+        Some("integer") => match schema[crate::durations::KEYWORD].as_str() {
+            Some(unit) => format!("integer ({unit}) or duration"),
+            None => "integer".into(),
+        },
         Some("boolean") => "`true` or `false`".into(),
         Some("array") if schema["prefixItems"].is_array() => "tuple".into(),
         Some("array") => format!("list of {}", plural(&kind(root, &schema["items"]))),

@@ -24,6 +24,7 @@ use crate::{diagnose, toml_text};
 /// The schema (draft 2020-12) of every scenario that these protocols can be given.
 pub fn schema(catalog: &[Entry]) -> Value {
     let mut root = complete_schema(catalog);
+    crate::durations::widen_schema(&mut root);
     for tables in ["$defs", "properties"] {
         root[tables]
             .as_object_mut()

@@ -57,7 +57,8 @@ impl Schema {
             self.mutations(schema, value, in_distribution || name == "Law")
         };
         let example = self.example(schema);
-        match schema["type"].as_str() {
+        // An integer that can also be written as a duration has a list of types.
+        match schema["type"].as_str().or(schema["x-unit"].as_str().map(|_| "integer")) {
             Some("integer" | "number") => {
                 all.extend([0, 1, i64::from(u32::MAX), i64::MAX].map(Value::from));
                 let is_cheap =

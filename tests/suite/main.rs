@@ -11,6 +11,7 @@ mod determinism;
 #[cfg(unix)]
 mod doc_commands;
 mod docs;
+mod durations;
 mod evidence;
 #[cfg(target_os = "linux")]
 mod extremes;

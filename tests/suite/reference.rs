@@ -92,9 +92,12 @@ fn integer_ranges_match_what_protocols_accept() {
             _ => "",
         };
         for row in section.lines() {
-            let [key, "integer", range, ..] = row.split(" | ").collect::<Vec<_>>()[..] else {
+            let [key, kind, range, ..] = row.split(" | ").collect::<Vec<_>>()[..] else {
                 continue;
             };
+            if kind != "integer" && !kind.starts_with("integer (") {
+                continue;
+            }
             let key = format!("{}.{}", entry.name, key.trim_matches(['|', ' ', '`']));
             let words: Vec<_> =
                 range.split(' ').map(|word| word.parse::<i64>().or(Err(word))).collect();
@@ -103,7 +106,7 @@ fn integer_ranges_match_what_protocols_accept() {
                 // A release accepted any value, so one that is no duration means the default.
                 _ if key.contains(".group.m") && key.ends_with(".session.timeout.ms") => continue,
                 // The table is shared with `kafka`; the pipeline page states this lower limit.
-                _ if key == "pipeline.broker.num.partitions" => (1, Some(64)),
+                _ if key == "pipeline.broker.num.partitions" => (1, Some(1024)),
                 [Ok(min), Err("to"), Ok(max)] => (min, Some(max)),
                 [Ok(min), Err("or"), Err("more")] => (min, None),
                 _ => continue,

@@ -64,10 +64,15 @@ pub fn criterion(text: &str) -> Result<Criterion, String> {
     let is_strict = !body[at + 1..].starts_with('=');
     if let Some(metric) = name.strip_prefix("metric.") {
         let end = if is_less { "max" } else { "min" };
+        let number = match rehearsal_scenarios::metric_bound(metric, &bound) {
+            Some(Ok(number)) => number.cast_signed(),
+            Some(Err(cause)) => return Err(format!("the bound cannot be \"{bound}\": {cause}")),
+            None => whole()?,
+        };
         let number = match (is_strict, is_less) {
-            (false, _) => whole()?,
-            (true, true) => whole()?.saturating_sub(1),
-            (true, false) => whole()?.saturating_add(1),
+            (false, _) => number,
+            (true, true) => number.saturating_sub(1),
+            (true, false) => number.saturating_add(1),
         };
         let set = format!("expect=[{{ metric.{metric} = {{ {end} = {number} }}{during} }}]");
         return Ok(Criterion { text: text.to_owned(), set, is_denied: false });
@@ -124,6 +129,7 @@ mod tests {
             ("metric.retries < 10", "metric.retries = { max = 9 }", false),
             ("leaders < 2", "leaders_at_most = 1", false),
             ("leaders > 2", "leaders_at_most = 2", true),
+            ("metric.stall_ns < 2us", "metric.stall_ns = { max = 1999 }", false),
             ("metric.retries >= 10", "metric.retries = { min = 10 }", false),
             ("linearizable", "linearizable = true", false),
             (
@@ -150,5 +156,6 @@ mod tests {
         for text in ["", "p99", "p98 < 1s", "p99 <", "p99 = 1s", "metric.x < y", "p99 < 1\"}"] {
             assert!(criterion(text).unwrap_err().contains("write "), "{text}");
         }
+        assert!(criterion("metric.retries < 2s").unwrap_err().contains("not a duration"));
     }
 }

@@ -7,7 +7,7 @@ use rehearsal_sim::time::Span;
 use crate::report::Finding;
 use crate::resolve::Cast;
 use crate::source::Site;
-use crate::tree::Path;
+use crate::tree::{Path, Tree};
 
 pub(crate) fn above_limit(site: Site, key: &Path, limit: &dyn Display) -> Finding {
     Finding::error(site, format!("`{key}` is too large; the limit is {limit}"))
@@ -20,6 +20,14 @@ pub(crate) fn period_too_short(site: Site, key: &Path, limit: Span) -> Finding {
         format!("`{key}` is too short for a repeating timer; the limit is {limit}"),
     )
     .help(format!("use at least {limit}"))
+}
+
+pub(crate) fn unfit_duration(value: &Tree, key: &Path, cause: &str, is_ignored: bool) -> Finding {
+    let (site, text) = (value.site.clone(), value.as_str().unwrap_or_default());
+    match is_ignored {
+        true => Finding::warning(site, format!("`{key}` ignores {text:?}: {cause}")),
+        false => Finding::error(site, format!("`{key}` cannot be {text:?}: {cause}")),
+    }
 }
 
 pub(crate) fn total_above_limit(site: Site, total: f64, limit: f64, what: &str) -> Finding {

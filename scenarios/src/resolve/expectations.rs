@@ -9,11 +9,10 @@ use rehearsal_sim::plan::{Expect, Expectation, PlannedNode};
 use rehearsal_sim::time::Span;
 use serde_json::Value;
 
-use crate::diagnose;
 use crate::language::ExpectTable;
-use crate::read::Desk;
-use crate::toml_text;
+use crate::read::{Desk, deserialize};
 use crate::tree::{Path, Tree};
+use crate::{diagnose, durations, toml_text};
 
 /// Properties that every protocol is judged by.
 const COMMON: [&str; 5] = ["linearizable", "progress", "panicked", "livelock", "message_storm"];
@@ -117,7 +116,9 @@ fn one(
         .filter(|key| invariants.contains(&key.as_str()))
         .map(|k| (*k).clone())
         .collect();
-    let read = desk.read_without::<ExpectTable>(at, &named, invariants)?;
+    let mut value = desk.table_without(at, &named)?;
+    durations::in_bounds(desk, at, &mut value)?;
+    let read: ExpectTable = desk.peel(at, value, invariants, deserialize)?;
     let key = match keys.as_slice() {
         [key] => *key,
         [] => {

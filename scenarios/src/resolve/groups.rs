@@ -13,7 +13,9 @@ use crate::tree::{Path, Tree};
 /// Replaces the nodes of the first role with the declared groups.
 pub(super) fn declare(desk: &mut Desk<'_>, entry: &Entry, cast: &mut Cast) -> Option<()> {
     let table = Path::of(entry.name);
-    let settings = desk.tree.at(&table).map_or_else(|| serde_json::json!({}), Tree::to_json);
+    let read = |tree: &Tree| crate::durations::in_settings(tree, entry, &table, &mut Vec::new());
+    let settings =
+        desk.tree.at(&table).map_or_else(|| serde_json::json!({}), |tree| read(tree).to_json());
     // Errors in the settings are reported when the table itself is read.
     let declared = entry.node_groups(&(entry.configure)(&settings).ok()?)?;
     let table = table.key(declared.table);

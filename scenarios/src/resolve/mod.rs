@@ -219,17 +219,27 @@ fn configured(
     below: Option<&Tree>,
 ) -> Option<ErasedConfig> {
     let mut table = desk.table_value(path)?;
-    if let (Some(below), Some(above)) = (below, desk.tree.at(path)) {
-        let mut merged = below.clone();
-        merged.overlay(above.clone());
-        table = merged.to_json();
+    let mut findings = Vec::new();
+    if let Some(written) = desk.tree.at(path) {
+        let own = crate::durations::in_settings(written, entry, path, &mut findings);
+        table = match below {
+            Some(below) => {
+                let mut merged = crate::durations::in_settings(below, entry, path, &mut Vec::new());
+                merged.overlay(own);
+                merged.to_json()
+            }
+            None => own.to_json(),
+        };
     }
+    let is_valid = findings.iter().all(|one| one.severity() != crate::Severity::Error);
+    desk.findings.append(&mut findings);
     desk.peel(path, table, &[], |table| {
         (entry.configure)(table).map_err(|error| Complaint {
             path: Path::parse(&error.path).unwrap_or_default(),
             message: error.message,
         })
     })
+    .filter(|_| is_valid)
 }
 
 /// Tables of other protocols are checked all the same: changing `protocol` should just work.

@@ -20,6 +20,7 @@ pub(crate) struct Config {
     /// The length of a tick in milliseconds. The leader pings twice and expires sessions once per tick.
     #[serde(rename = "tickTime")]
     #[schemars(range(min = 1, max = 3_600_000))]
+    #[schemars(extend("x-unit" = "ms"))]
     tick_time: u32,
     /// Ticks allowed for followers to connect and synchronise with a leader.
     #[serde(rename = "initLimit")]
@@ -33,6 +34,7 @@ pub(crate) struct Config {
     /// default is that of `zkCli.sh`.
     #[serde(rename = "sessionTimeout")]
     #[schemars(range(min = 1, max = 72_000_000))]
+    #[schemars(extend("x-unit" = "ms"))]
     session_timeout: u32,
     /// The delay before a client tries the next server. The default is the Java client's.
     pub(super) reconnect_delay: SpanRange,

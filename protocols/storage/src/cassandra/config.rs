@@ -68,6 +68,7 @@ pub(crate) struct Config {
     pub(super) repair_interval: Option<Span>,
     /// Age at which tombstones can be purged and hints expire.
     #[schemars(range(max = 1_000_000_000))]
+    #[schemars(extend("x-unit" = "s"))]
     pub(super) gc_grace_seconds: u32,
     /// Interval between compactions, which purge tombstones and shorten the log.
     #[schemars(extend("x-shortest" = "1ms"))]

@@ -57,43 +57,54 @@ settings! {
     /// Replicas of each block.
     "dfs.replication" replication: u32 = 3, 1..=16;
     /// Seconds between a DataNode's heartbeats.
+    #[schemars(extend("x-unit" = "s"))]
     "dfs.heartbeat.interval" heartbeat_s: u32 = 3, 1..=86_400;
     /// In milliseconds. A DataNode is dead after twice this time plus ten heartbeat intervals.
+    #[schemars(extend("x-unit" = "ms"))]
     "dfs.namenode.heartbeat.recheck-interval" recheck_ms: u32 = 300_000, 1..=86_400_000;
     /// Milliseconds without a heartbeat after which a DataNode is stale.
     #[schemars(extend("x-requires" = {
         "dfs.namenode.avoid.read.stale.datanode": true,
         "dfs.namenode.avoid.write.stale.datanode": true
     }))]
+    #[schemars(extend("x-unit" = "ms"))]
     "dfs.namenode.stale.datanode.interval" stale_ms: u32 = 30_000, 1..=86_400_000;
     /// Whether readers try stale DataNodes last.
     "dfs.namenode.avoid.read.stale.datanode" avoid_stale_reads: bool = false;
     /// Whether new replicas avoid stale DataNodes.
     "dfs.namenode.avoid.write.stale.datanode" avoid_stale_writes: bool = false;
     /// Seconds between rounds of re-replication and lease checks.
+    #[schemars(extend("x-unit" = "s"))]
     "dfs.namenode.redundancy.interval.seconds" redundancy_s: u32 = 3, 1..=86_400;
     /// Transfers started in one round, per live DataNode.
     "dfs.namenode.replication.work.multiplier.per.iteration" work_multiplier: u32 = 2, 1..=1000;
     /// Concurrent re-replication transfers from one DataNode.
     "dfs.namenode.replication.max-streams" max_streams: u32 = 2, 1..=1000;
     /// Seconds after which an unconfirmed transfer is scheduled again.
+    #[schemars(extend("x-unit" = "s"))]
     "dfs.namenode.reconstruction.pending.timeout-sec" transfer_timeout_s: u32 = 300, 1..=86_400;
     /// A DataNode's limit on outgoing re-replication, in bytes per second. 0 is unlimited.
     "dfs.datanode.data.transfer.bandwidthPerSec" transfer_rate: u32 = 0, 0..=4_000_000_000_u32;
     /// Milliseconds that a restarted NameNode stays in safe mode, at least.
+    #[schemars(extend("x-unit" = "ms"))]
     "dfs.namenode.safemode.extension" safe_mode_ms: u32 = 30_000, 0..=86_400_000;
     /// Seconds without renewal after which the NameNode recovers a lease. Another writer can
     /// trigger recovery after 60 s.
+    #[schemars(extend("x-unit" = "s"))]
     "dfs.namenode.lease-hard-limit-sec" lease_hard_limit_s: u32 = 1200, 1..=86_400;
     /// Milliseconds that a client waits for a DataNode or a NameNode.
+    #[schemars(extend("x-unit" = "ms"))]
     "dfs.client.socket-timeout" socket_timeout_ms: u32 = 60_000, 1..=86_400_000;
     /// Retries of NameNode requests in one operation.
     "dfs.client.failover.max.attempts" max_retries: u32 = 15, 0..=100;
     /// Base of the exponential backoff between those retries, in milliseconds. The cap is 30 times this.
+    #[schemars(extend("x-unit" = "ms"))]
     "dfs.client.failover.sleep.base.millis" backoff_ms: u32 = 500, 1..=86_400_000;
     /// Milliseconds without a journal quorum after which the active NameNode steps down.
+    #[schemars(extend("x-unit" = "ms"))]
     "dfs.qjournal.write-txns.timeout.ms" journal_timeout_ms: u32 = 20_000, 10..=86_400_000;
     /// Milliseconds of silence from the active NameNode after which a standby takes over.
+    #[schemars(extend("x-unit" = "ms"))]
     "ha.zookeeper.session-timeout.ms" session_timeout_ms: u32 = 10_000, 10..=86_400_000;
     /// Concurrent map tasks on one node.
     "job.map_slots" map_slots: u32 = 2, 1..=100;
@@ -118,10 +129,13 @@ settings! {
     /// Concurrent fetches of one reduce task.
     "mapreduce.reduce.shuffle.parallelcopies" parallel_copies: u32 = 5, 1..=1000;
     /// Milliseconds that a reduce task waits for map output.
+    #[schemars(extend("x-unit" = "ms"))]
     "mapreduce.reduce.shuffle.read.timeout" fetch_timeout_ms: u32 = 180_000, 1..=86_400_000;
     /// Milliseconds between a node's task reports.
+    #[schemars(extend("x-unit" = "ms"))]
     "yarn.resourcemanager.nodemanagers.heartbeat-interval-ms" status_ms: u32 = 1000, 10..=86_400_000;
     /// Milliseconds without a report after which a node's tasks and map outputs are lost.
+    #[schemars(extend("x-unit" = "ms"))]
     "yarn.nm.liveness-monitor.expiry-interval-ms" worker_expiry_ms: u32 = 600_000, 1..=86_400_000;
 }
 

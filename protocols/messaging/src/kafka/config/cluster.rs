@@ -159,9 +159,11 @@ settings! {
     } {
         /// The smallest `session.timeout.ms` that causes no warning. Default 6000.
         #[serde(deserialize_with = "if_number")]
+        #[schemars(extend("x-lenient" = true))]
         "group.min.session.timeout.ms" group_min_session_timeout_ms: Option<Millis> = None,
         /// The largest `session.timeout.ms` that causes no warning. Default 1800000.
         #[serde(deserialize_with = "if_number")]
+        #[schemars(extend("x-lenient" = true))]
         "group.max.session.timeout.ms" group_max_session_timeout_ms: Option<Millis> = None,
     }
 }

@@ -1,0 +1,155 @@
+//! Durations such as `"3s"` in place of a number of milliseconds, seconds or nanoseconds.
+//!
+//! A protocol gives the unit of such a setting with the schema keyword [`KEYWORD`], and a metric has
+//! it in its name. Both see only the number.
+
+use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::time::Span;
+use schemars::{JsonSchema, SchemaGenerator};
+use serde_json::{Value, json};
+
+use crate::diagnose;
+use crate::read::Desk;
+use crate::report::Finding;
+use crate::schema::alternatives;
+use crate::tree::{Data, Path, Tree};
+
+/// The unit of an integer setting, such as `ms`.
+pub(crate) const KEYWORD: &str = "x-unit";
+/// Marks a setting that treats an invalid value as unset, so that it gets only a warning.
+const LENIENT: &str = "x-lenient";
+/// The units in the names of metrics.
+const METRIC_UNITS: [&str; 3] = ["ns", "us", "ms"];
+
+/// The duration that a value was meant to be; `None` if it does not look like one.
+fn written(text: &str) -> Option<Result<Span, String>> {
+    let text = text.trim();
+    let is_attempt = text.starts_with(|c: char| c.is_ascii_digit() || c == '.')
+        && text.ends_with(char::is_alphabetic);
+    is_attempt.then(|| Span::parse(text))
+}
+
+/// The number of `unit`s in a duration, within the bounds of `schema`.
+fn count(span: Span, unit: &str, schema: &Value) -> Result<u64, String> {
+    let step = Span::parse(&format!("1{unit}"))?;
+    let min = schema["minimum"].as_u64().unwrap_or(0);
+    let max = schema["maximum"].as_u64().unwrap_or(i64::MAX.unsigned_abs());
+    match span.0 / step.0 {
+        _ if !span.0.is_multiple_of(step.0) => Err(format!("it must be a multiple of 1{unit}")),
+        count if count < min => Err(format!("it must be at least {min}{unit}")),
+        count if count > max => Err(format!("it must be at most {max}{unit}")),
+        count => Ok(count),
+    }
+}
+
+/// A copy of the protocol table at `path` in which durations are numbers. An invalid duration is
+/// reported and left out.
+pub(crate) fn in_settings(
+    table: &Tree,
+    entry: &Entry,
+    path: &Path,
+    findings: &mut Vec<Finding>,
+) -> Tree {
+    let (root, mut table) = (crate::schema::of_config(entry), table.clone());
+    convert(&mut table, &root, &root, path, findings);
+    table
+}
+
+/// Returns whether the value stays.
+fn convert(
+    tree: &mut Tree,
+    root: &Value,
+    schema: &Value,
+    path: &Path,
+    findings: &mut Vec<Finding>,
+) -> bool {
+    if let Data::Scalar(_) = tree.data {
+        let Some(unit) = schema[KEYWORD].as_str() else { return true };
+        match tree.as_str().and_then(written).map(|span| count(span?, unit, schema)) {
+            Some(Ok(number)) => tree.data = Data::Scalar(number.into()),
+            Some(Err(cause)) => {
+                let is_ignored = schema[LENIENT] == true;
+                findings.push(diagnose::unfit_duration(tree, path, &cause, is_ignored));
+                return false;
+            }
+            None => {}
+        }
+        return true;
+    }
+    for schema in alternatives(root, schema) {
+        match &mut tree.data {
+            Data::Table(table) => table.retain(|key, value| {
+                let inner =
+                    schema["properties"].get(key).unwrap_or(&schema["additionalProperties"]);
+                convert(value, root, inner, &path.key(key), findings)
+            }),
+            Data::List(items) => {
+                for (index, item) in items.iter_mut().enumerate() {
+                    convert(item, root, &schema["items"], &path.item(index), findings);
+                }
+            }
+            Data::Scalar(_) => {}
+        }
+    }
+    true
+}
+
+/// A duration in the unit of a metric; `None` if `text` does not look like a duration.
+#[doc(hidden)]
+pub fn metric_bound(metric: &str, text: &str) -> Option<Result<u64, String>> {
+    let span = written(text)?;
+    Some(match metric.split('_').skip(1).find(|word| METRIC_UNITS.contains(word)) {
+        Some(unit) => span.and_then(|span| count(span, unit, &Value::Null)),
+        None => Err(format!("`{metric}` is not a duration, so its bounds have no unit")),
+    })
+}
+
+/// Replaces the durations in the metric bounds of the expectation at `path`, whose JSON is `table`.
+/// `None` if one is invalid.
+pub(crate) fn in_bounds(desk: &mut Desk<'_>, path: &Path, table: &mut Value) -> Option<()> {
+    let (path, mut valid) = (path.key("metric"), Some(()));
+    for (name, bounds) in desk.tree.at(&path).and_then(Tree::table).into_iter().flatten() {
+        for side in ["min", "max"] {
+            let Some(tree) = bounds.get(side) else { continue };
+            let Some(number) = tree.as_str().and_then(|text| metric_bound(name, text)) else {
+                continue;
+            };
+            match number {
+                Ok(number) => table["metric"][name][side] = number.into(),
+                Err(cause) => {
+                    let at = path.key(name).key(side);
+                    desk.say(diagnose::unfit_duration(tree, &at, &cause, false));
+                    valid = None;
+                }
+            }
+        }
+    }
+    valid
+}
+
+/// Lets the JSON Schema of a scenario accept these durations.
+pub(crate) fn widen_schema(root: &mut Value) {
+    let pattern = Span::json_schema(&mut SchemaGenerator::default()).to_value()["pattern"].take();
+    widen_settings(root, &pattern);
+    let mut bounds = root["$defs"]["Bounds"].clone();
+    for side in ["min", "max"] {
+        widen(&mut bounds["properties"][side], &pattern);
+    }
+    let names = format!("_({})(_|$)", METRIC_UNITS.join("|"));
+    root["properties"]["expect"]["items"]["properties"]["metric"]["patternProperties"] =
+        json!({ names: bounds });
+}
+
+fn widen_settings(schema: &mut Value, pattern: &Value) {
+    match schema {
+        _ if schema[KEYWORD].is_string() => widen(schema, pattern),
+        Value::Object(table) => table.values_mut().for_each(|one| widen_settings(one, pattern)),
+        Value::Array(items) => items.iter_mut().for_each(|one| widen_settings(one, pattern)),
+        _ => {}
+    }
+}
+
+fn widen(integer: &mut Value, pattern: &Value) {
+    integer["type"] = json!(["integer", "string"]);
+    integer["pattern"] = pattern.clone();
+}
