@@ -40,7 +40,13 @@ fn required_roles_need_a_node() {
 #[test]
 fn state_per_node_pair_is_limited() {
     boundary("pipeline", "pipeline.streams.commit.interval.ms = @", ["1", "0"], "at least 1");
-    boundary("pipeline", "pipeline.broker.num.partitions = @", ["64", "65"], "limit is 64");
+    boundary("pipeline", "pipeline.broker.num.partitions = @", ["1024", "1025"], "limit is 1024");
+    boundary("kafka", "kafka.broker.num.partitions = @", ["10000", "10001"], "limit is 10000");
+    let two = "kafka.topic = [{ name = 'a', partitions = 9000 }, { name = 'b', partitions = @ }]";
+    boundary("kafka", two, ["1000", "1001"], "10001 partitions; the limit is 10000");
+    let wide =
+        "cluster.brokers = 6\nkafka.topic = [{ partitions = 10000, replication.factor = @ }]";
+    boundary("kafka", wide, ["5", "6"], "partition replicas; the limit is 50000");
     boundary("chandy-lamport", "cluster.processes = @", ["2000", "10000"], "limit is 4000000");
     assert!(
         load("chandy-lamport", "cluster.processes = 10000\nchandy-lamport.channels = 'ring'")
