@@ -6,7 +6,7 @@ use rehearsal::sim::catalog::Entry;
 use crate::support;
 use crate::witness::{Case, EXCEPTION, WitnessFile};
 
-const FILE: &str = "figures.txt";
+const FILE: &str = "figures";
 const RISES: &str = "rises";
 const FALLS: &str = "falls";
 
@@ -46,7 +46,7 @@ fn check(figure: &str, direction: &str, witness: &str) -> Result<(), String> {
 #[test]
 fn every_key_figure_has_a_witness() {
     let figures: Vec<_> = CATALOG.iter().flat_map(figures).collect();
-    let hint = "add a healthy and a troubled run to tests/guards/figures.txt";
+    let hint = "add a healthy and a troubled run to tests/guards/witnesses/figures/PROTOCOL.txt";
     WitnessFile::read(FILE).assert_covers(&figures, &[RISES, FALLS, EXCEPTION], hint);
 }
 

@@ -12,6 +12,7 @@ use rehearsal::sim::plan::{OnMiss, Watch};
 use rehearsal::sim::record::Judgement;
 
 use crate::support::{MeasuredResult, load_text, load_warnings, run_warnings, starter};
+use crate::witness::{EXCEPTION, WitnessFile};
 
 /// Top-level keys that do not configure the simulation, and those that other guards cover.
 const NOT_PROBED: [&str; 11] = [
@@ -44,6 +45,9 @@ static TABLE: LazyLock<String> = LazyLock::new(|| {
     std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/guards/generic.txt"))
         .unwrap()
 });
+
+/// The bases and exceptions of single protocols.
+static OWN: LazyLock<WitnessFile> = LazyLock::new(|| WitnessFile::read("generic"));
 
 /// The columns of each row in a section of `generic.txt`.
 fn rows(section: &str) -> impl Iterator<Item = Vec<&'static str>> {
@@ -105,7 +109,7 @@ impl Bench {
         if text.contains("\nrate = \"200/s\"") {
             set.push("workload.rate=20/s".to_owned());
         }
-        let base = rows("[bases]").find(|row| row[0] == entry.name).map_or("", |row| row[1]);
+        let base = OWN.get(&format!("{}.starter", entry.name), "base").map_or("", String::as_str);
         let settings = format!("{base}; {settings}");
         let mut faults = Vec::new();
         for setting in settings.split(';').map(str::trim).filter(|setting| !setting.is_empty()) {
@@ -228,10 +232,7 @@ fn generic_keys_and_faults_change_a_result_or_warn() {
     let mut wrong = Vec::new();
     for (entry, outcomes) in CATALOG.iter().zip(&all) {
         for (probe, outcome) in outcomes {
-            let is_exception = rows("[exceptions]").any(|row| {
-                let lists = |column: usize, name| row[column].split(", ").any(|one| one == name);
-                lists(0, entry.name) && lists(1, probe) && !row[2].is_empty()
-            });
+            let is_exception = OWN.get(&format!("{}.{probe}", entry.name), EXCEPTION).is_some();
             if *outcome == Outcome::WarnsAndChanges || (*outcome == Outcome::Silent) != is_exception
             {
                 wrong.push(format!("{}: {probe}: {outcome:?}", entry.name));

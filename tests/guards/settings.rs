@@ -10,10 +10,10 @@ use rehearsal::sim::record::{Judgement, ViolationKind};
 use crate::support::{self, MeasuredResult};
 use crate::witness::{Case, EXCEPTION, WitnessFile};
 
-const FILE: &str = "settings.txt";
+const FILE: &str = "settings";
 const CHANGES: &str = "changes";
 const WARNS: &str = "warns";
-const HINT: &str = "run the sweep, as the top of the witness file describes";
+const HINT: &str = "run the sweep, as tests/guards/witnesses/README.md describes";
 
 /// A run, as far as this guard compares it.
 #[derive(Clone)]

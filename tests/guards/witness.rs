@@ -1,4 +1,4 @@
-//! Witness files. Each line is `SUBJECT KIND: DETAIL`, and lines that start with `#` are comments.
+//! Witness files, one per guard and protocol. Each line is `PROTOCOL.SUBJECT KIND: DETAIL`.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -44,24 +44,22 @@ impl fmt::Display for Case {
     }
 }
 
+/// The lines of one guard, for all protocols.
 pub(crate) struct WitnessFile {
     path: PathBuf,
-    comments: String,
     /// The detail of each subject and kind.
     pub(crate) lines: BTreeMap<(String, String), String>,
 }
 
 impl WitnessFile {
-    /// Reads a file in `tests/guards`.
+    /// Reads a folder in `tests/guards/witnesses`.
     pub(crate) fn read(name: &str) -> WitnessFile {
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/guards").join(name);
-        let text = fs::read_to_string(&path).unwrap();
-        let mut file = WitnessFile { path, comments: String::new(), lines: BTreeMap::new() };
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/guards/witnesses").join(name);
+        let files = fs::read_dir(&path).unwrap().map(|file| file.unwrap().path());
+        let files = files.filter(|file| file.extension().is_some_and(|suffix| suffix == "txt"));
+        let text: String = files.map(|file| fs::read_to_string(file).unwrap() + "\n").collect();
+        let mut file = WitnessFile { path, lines: BTreeMap::new() };
         for line in text.lines().filter(|line| !line.is_empty()) {
-            if line.starts_with('#') {
-                file.comments.extend([line, "\n"]);
-                continue;
-            }
             let parts = line.split_once(": ").and_then(|(head, detail)| {
                 head.split_once(' ').map(|(subject, kind)| (subject, kind, detail))
             });
@@ -73,9 +71,14 @@ impl WitnessFile {
     }
 
     pub(crate) fn write(&self) {
-        let lines = self.lines.iter();
-        let lines = lines.map(|((subject, kind), detail)| format!("{subject} {kind}: {detail}\n"));
-        fs::write(&self.path, format!("{}\n{}", self.comments, lines.collect::<String>())).unwrap();
+        let mut files = BTreeMap::<_, String>::new();
+        for ((subject, kind), detail) in &self.lines {
+            let protocol = subject.split('.').next().unwrap();
+            files.entry(protocol).or_default().push_str(&format!("{subject} {kind}: {detail}\n"));
+        }
+        for (protocol, text) in files {
+            fs::write(self.path.join(format!("{protocol}.txt")), text).unwrap();
+        }
     }
 
     pub(crate) fn get(&self, subject: &str, kind: &str) -> Option<&String> {
