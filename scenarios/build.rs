@@ -1,56 +1,12 @@
-//! Bundles the scenario library: every file in the folders that `TOPICS` lists.
+//! Bundles the scenario library: every file in the topic folders beside this script.
 //! The checks of `rehearsal validate` are found in the same way, in `validation/<topic>/`.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
-/// The topic folders, sorted. Cargo watches folders recursively, so discovering them in the package
-/// root would rebuild the crate after every edit to its tests.
-const TOPICS: &[&str] = &[
-    "akka",
-    "bank",
-    "cassandra",
-    "chandy-lamport",
-    "clock-sync",
-    "clocks",
-    "connections",
-    "consensus",
-    "consul",
-    "controller",
-    "counter",
-    "dataflow",
-    "dht",
-    "disaster-recovery",
-    "faults",
-    "gossip",
-    "hadoop",
-    "hashing",
-    "heartbeat",
-    "kafka",
-    "key-placement",
-    "lessons",
-    "load-balancing",
-    "lock",
-    "message-queue",
-    "multi-paxos",
-    "multi-paxos-log",
-    "naive-broadcast",
-    "paxos",
-    "ping",
-    "pipeline",
-    "primary-backup",
-    "raft",
-    "raft-log",
-    "rpc",
-    "services",
-    "shared-set",
-    "streams",
-    "transactions",
-    "transfer",
-    "work-queue",
-    "zookeeper",
-];
+/// The folders that are not topics, besides [`PROGRAMS`] and [`CHECKS`].
+const OTHERS: &[&str] = &["exercises", "gallery", "results", "src", "target", "tests"];
 /// The folder of the scenarios that need an external program.
 const PROGRAMS: &str = "maelstrom";
 /// The folder of the checks, which has topics of its own.
@@ -61,12 +17,14 @@ fn main() -> io::Result<()> {
     let out = PathBuf::from(env::var_os("OUT_DIR").expect("cargo sets it"));
     let (mut all, mut bases, mut data) = (String::new(), String::new(), String::new());
     let mut programs = String::new();
-    for topic in TOPICS.iter().chain([&PROGRAMS]) {
+    for topic in
+        topics(&root)?.iter().filter(|name| *name != CHECKS && !OTHERS.contains(&name.as_str()))
+    {
         for (stem, bundled) in files(&root, topic)? {
             let list = match stem.as_str() {
                 stem if stem.ends_with(".csv") => &mut data,
                 stem if stem.starts_with('_') => &mut bases,
-                _ if *topic == PROGRAMS => &mut programs,
+                _ if topic == PROGRAMS => &mut programs,
                 _ => &mut all,
             };
             list.push_str(&bundled);
@@ -102,7 +60,7 @@ fn main() -> io::Result<()> {
 
 /// The topics in a folder.
 fn topics(root: &Path) -> io::Result<Vec<String>> {
-    // A new topic changes the folder itself.
+    // Cargo watches the folder recursively, which covers new topics and new files.
     println!("cargo::rerun-if-changed={}", root.display());
     let is_topic = |name: &String| root.join(name).is_dir() && !name.starts_with('.');
     Ok(names(root)?.into_iter().filter(is_topic).collect())
@@ -111,7 +69,6 @@ fn topics(root: &Path) -> io::Result<Vec<String>> {
 /// The files of a topic: each with its name in the folder, and what it is in the code.
 fn files(root: &Path, topic: &str) -> io::Result<Vec<(String, String)>> {
     let folder = root.join(topic);
-    println!("cargo::rerun-if-changed={}", folder.display());
     let mut files = Vec::new();
     for file in names(&folder)? {
         // Data is named in full, as scenarios name it.

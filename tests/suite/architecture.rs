@@ -229,6 +229,26 @@ fn every_bug_is_planted_once() {
     }
 }
 
+/// The catalog and the tests of a family both read its `ALL`.
+#[test]
+fn no_entry_is_left_out_of_the_catalog_or_its_family_tests() {
+    let mut declared = 0;
+    for path in files("protocols").iter().filter(|path| path.ends_with("src/entries.rs")) {
+        declared += std::fs::read_to_string(path).unwrap().matches(": Entry =").count();
+        let read = |name| {
+            let file = path.ancestors().nth(2).unwrap().join("tests/runs").join(name);
+            std::fs::read_to_string(file).unwrap_or_default()
+        };
+        let (main, tests) = (read("main.rs"), read("family.rs"));
+        let is_tested = main.contains("mod family;")
+            && tests.contains("survive_faults(ALL")
+            && tests.contains("detect_planted_bugs(ALL");
+        assert!(is_tested, "the family of {} needs tests/runs/family.rs", shown(path));
+    }
+    let names = BTreeSet::from_iter(CATALOG.iter().map(|entry| entry.name));
+    assert_eq!((names.len(), CATALOG.len()), (declared, declared), "list each entry once in `ALL`");
+}
+
 #[test]
 fn every_invariant_cites_its_source() {
     for invariant in CATALOG.iter().flat_map(|entry| (entry.invariants)()) {

@@ -7,7 +7,7 @@ use rehearsal::protocols::catalog::CATALOG;
 use rehearsal::scenarios::shrink::Budget;
 use rehearsal::scenarios::{Request, load, load_text};
 use rehearsal::sim::plan::Watch;
-use rehearsal::sim::record::{Judgement, ViolationKind};
+use rehearsal::sim::record::Judgement;
 use serde_json::Value;
 
 use crate::support::{plan_of, root};
@@ -25,11 +25,11 @@ fn rows() -> BTreeMap<String, Value> {
     rows.map(|row| (row["bug"].as_str().expect("a name").to_owned(), row.clone())).collect()
 }
 
-/// Each bug has a row, and the first seed of its row finds it: the property that is told is broken.
+/// The tests of each protocol family replay the rows.
 #[test]
-fn the_first_seed_of_every_planted_bug_still_finds_it() {
+fn every_planted_bug_has_a_row() {
     let rows = rows();
-    let (mut replayed, mut missed) = (0, Vec::new());
+    let (mut found, mut missed) = (0, Vec::new());
     // A protocol may be there with several machines: its bugs are hunted with the first one.
     let mut slugs = std::collections::BTreeSet::new();
     for (entry, bug) in
@@ -42,35 +42,16 @@ fn the_first_seed_of_every_planted_bug_still_finds_it() {
         let row = rows.get(slug).unwrap_or_else(|| {
             panic!("{slug} of {} has no row in docs/reference/planted-bugs.json", entry.name)
         });
-        let word = |key: &str| row[key].as_str().unwrap_or_else(|| panic!("{slug}: no {key}"));
-        let Some(seed) = row["first_seed"].as_u64() else {
+        if row["first_seed"].is_u64() {
+            found += 1;
+        } else {
             assert_ne!(row["outcome"], "found", "{slug}");
             missed.push(slug);
-            continue;
-        };
-        let planted = [slug.to_owned()];
-        let request = Request { bug: &planted, ..Request::of(word("scenario")) };
-        let loaded = load(&request, CATALOG)
-            .unwrap_or_else(|report| panic!("{slug}\n{}", report.render(false)));
-        let record = (entry.run)(&plan_of(&loaded, seed), seed, &Watch::QUIET);
-        let broken: Vec<&str> = record
-            .head
-            .violations
-            .iter()
-            .filter(|found| found.kind != ViolationKind::Expectation)
-            .map(|found| found.property.as_str())
-            .collect();
-        let caught_by = row["caught_by"].as_array().expect("a list").iter();
-        let known: Vec<&str> = caught_by.filter_map(|one| one[0].as_str()).collect();
-        assert!(!broken.is_empty(), "seed {seed} does not find {slug} any more: hunt it again");
-        assert!(
-            broken.iter().all(|property| known.contains(property)),
-            "{slug} with seed {seed} breaks {broken:?}, and the row knows of {known:?}"
-        );
-        replayed += 1;
+        }
+        assert_eq!(row["protocol"], entry.name, "{slug}");
     }
-    assert_eq!(replayed + missed.len(), rows.len(), "a row without a bug: {:?}", rows.keys());
-    assert!(replayed >= 80, "{replayed} bugs are found");
+    assert_eq!(found + missed.len(), rows.len(), "a row without a bug: {:?}", rows.keys());
+    assert!(found >= 80, "{found} bugs are found");
     missed.sort_unstable();
     assert_eq!(missed, NOT_FOUND);
 }

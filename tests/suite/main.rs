@@ -5,7 +5,6 @@
 //! `REHEARSAL_REWRITE=1` regenerates golden files.
 
 mod architecture;
-mod cassandra;
 mod connections;
 mod determinism;
 #[cfg(unix)]
@@ -17,10 +16,8 @@ mod evidence;
 mod extremes;
 mod gallery;
 mod gossip_and_dht;
-mod hadoop;
 mod histories;
 mod hunt;
-mod kafka;
 mod kafka_cases;
 mod kafka_results;
 mod limits;

@@ -8,3 +8,7 @@ pub static KEY_PLACEMENT: Entry = Entry::shared::<crate::key_placement::KeyPlace
 pub static LOAD_BALANCING: Entry = Entry::shared::<crate::load_balancing::LoadBalancing>();
 /// The `services` protocol.
 pub static SERVICES: Entry = Entry::shared::<crate::services::Services>();
+
+/// Every entry above. The catalog and this family's tests read it.
+#[doc(hidden)]
+pub static ALL: &[Entry] = &[KEY_PLACEMENT, LOAD_BALANCING, SERVICES];

@@ -14,3 +14,7 @@ pub static RPC: Entry = Entry::shared::<crate::lessons::rpc::Rpc>();
 pub static CLOCKS: Entry = Entry::shared::<crate::lessons::clocks::Clocks>();
 /// The `heartbeat` protocol.
 pub static HEARTBEAT: Entry = Entry::shared::<crate::lessons::heartbeat::Heartbeat>();
+
+/// Every entry above. The catalog and this family's tests read it.
+#[doc(hidden)]
+pub static ALL: &[Entry] = &[PING, CLOCK_SYNC, TRANSFER, RPC, CLOCKS, HEARTBEAT];

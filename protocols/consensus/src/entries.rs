@@ -19,3 +19,7 @@ pub static PAXOS: Entry =
 /// The `naive-broadcast` protocol.
 pub static NAIVE_BROADCAST: Entry = Entry::shared::<crate::naive_broadcast::NaiveBroadcast>()
     .with_explorer::<crate::naive_broadcast::NaiveBroadcast>();
+
+/// Every entry above. The catalog and this family's tests read it.
+#[doc(hidden)]
+pub static ALL: &[Entry] = &[RAFT, RAFT_LOG, MULTI_PAXOS, MULTI_PAXOS_LOG, PAXOS, NAIVE_BROADCAST];

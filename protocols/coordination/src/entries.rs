@@ -18,3 +18,7 @@ pub static CONSUL: Entry = Entry::shared::<crate::consul::Consul>();
 pub static AKKA: Entry = Entry::shared::<crate::akka::Akka>();
 /// The `gossip` protocol.
 pub static GOSSIP: Entry = Entry::shared::<crate::gossip::Gossip>();
+
+/// Every entry above. The catalog and this family's tests read it.
+#[doc(hidden)]
+pub static ALL: &[Entry] = &[LOCK, BANK, CONTROLLER, TRANSACTIONS, ZOOKEEPER, CONSUL, AKKA, GOSSIP];

@@ -9,3 +9,7 @@ pub static WORK_QUEUE: Entry = Entry::shared::<crate::work_queue::WorkQueue>();
 pub static KAFKA: Entry = Entry::shared::<crate::kafka::Kafka>();
 /// The `message-queue` protocol.
 pub static MESSAGE_QUEUE: Entry = Entry::shared::<crate::message_queue::MessageQueue>();
+
+/// Every entry above. The catalog and this family's tests read it.
+#[doc(hidden)]
+pub static ALL: &[Entry] = &[WORK_QUEUE, KAFKA, MESSAGE_QUEUE];

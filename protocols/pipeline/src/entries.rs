@@ -4,3 +4,7 @@ use rehearsal_sim::catalog::Entry;
 
 /// The `pipeline` protocol.
 pub static PIPELINE: Entry = Entry::shared::<crate::pipeline::Pipeline>();
+
+/// Every entry above. The catalog and this family's tests read it.
+#[doc(hidden)]
+pub static ALL: &[Entry] = &[PIPELINE];

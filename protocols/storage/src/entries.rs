@@ -16,3 +16,8 @@ pub static HADOOP: Entry = Entry::shared::<crate::hadoop::Hadoop>();
 pub static CASSANDRA: Entry = Entry::shared::<crate::cassandra::Cassandra>();
 /// The `dht` protocol.
 pub static DHT: Entry = Entry::shared::<crate::dht::Dht>();
+
+/// Every entry above. The catalog and this family's tests read it.
+#[doc(hidden)]
+pub static ALL: &[Entry] =
+    &[PRIMARY_BACKUP, SHARED_SET, COUNTER, DISASTER_RECOVERY, HADOOP, CASSANDRA, DHT];

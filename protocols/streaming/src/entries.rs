@@ -6,3 +6,7 @@ use rehearsal_sim::catalog::Entry;
 pub static DATAFLOW: Entry = Entry::shared::<crate::dataflow::Dataflow>();
 /// The `chandy-lamport` protocol.
 pub static CHANDY_LAMPORT: Entry = Entry::shared::<crate::chandy_lamport::ChandyLamport>();
+
+/// Every entry above. The catalog and this family's tests read it.
+#[doc(hidden)]
+pub static ALL: &[Entry] = &[DATAFLOW, CHANDY_LAMPORT];

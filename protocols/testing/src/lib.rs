@@ -1,5 +1,7 @@
 //! Plans and assertions for the tests of the protocol families.
 
+pub mod scenarios;
+
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::law::{KeyLaw, Law};
 use rehearsal_sim::plan::{

@@ -1,4 +1,4 @@
-//! The build script's list of topics is complete.
+//! The build script finds every topic.
 
 use std::fs;
 
@@ -17,5 +17,5 @@ fn every_topic_folder_is_bundled() {
     folders.sort();
     let mut topics: Vec<&str> = ALL.iter().filter_map(|file| file.name.split('/').next()).collect();
     topics.dedup();
-    assert_eq!(topics, folders, "list every topic folder in TOPICS in build.rs, sorted");
+    assert_eq!(topics, folders);
 }

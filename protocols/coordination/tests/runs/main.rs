@@ -2,5 +2,6 @@
 
 mod bank;
 mod controller;
+mod family;
 mod lock;
 mod transactions;

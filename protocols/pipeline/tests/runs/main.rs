@@ -1,5 +1,7 @@
 //! End-to-end accounting on each engine.
 
+mod family;
+
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 

@@ -1,6 +1,9 @@
 //! Runs each protocol in the engine: without faults, with faults, and with its planted bugs.
 
+mod cassandra;
 mod counter;
 mod disaster_recovery;
+mod family;
+mod hadoop;
 mod primary_backup;
 mod shared_set;

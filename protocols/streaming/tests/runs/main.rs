@@ -2,3 +2,4 @@
 
 mod chandy_lamport;
 mod dataflow;
+mod family;

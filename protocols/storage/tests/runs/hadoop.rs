@@ -1,14 +1,12 @@
 //! Hadoop behaviour that no bundled scenario asserts.
 
-use rehearsal::protocols::catalog::CATALOG;
-use rehearsal::scenarios::{Request, load_text};
-use rehearsal::sim::plan::Watch;
-use rehearsal::sim::record::{Head, Judgement};
+use rehearsal_protocols_storage::entries::ALL;
+use rehearsal_protocols_testing::scenarios::run_text;
+use rehearsal_sim::record::{Head, Judgement};
 
 fn run(settings: &str) -> Head {
     let text = format!("protocol = 'hadoop'\nduration = '30m'\n{settings}");
-    let loaded = load_text(text.as_bytes(), &Request::of("test.toml"), CATALOG).unwrap();
-    (loaded.entry.run)(&loaded.plan, 1, &Watch::QUIET).head
+    run_text(ALL, &text).unwrap()
 }
 
 #[test]
@@ -34,7 +32,7 @@ fn only_a_finished_repair_has_a_duration() {
     ] {
         let head = run(&format!(
             "cluster.masters = 0\nfault = [{faults}]\n\
-             [[expect]]\nmetric.re_replication_ms_max = {{ max = 60_000 }}"
+             [[expect]]\nmetric.re_replication_ms_max = {{ max = '1m' }}"
         ));
         assert_eq!(head.verdict, verdict, "{faults}");
     }

@@ -1,9 +1,8 @@
 //! Cassandra's settings, and behaviour that no bundled scenario asserts.
 
-use rehearsal::protocols::catalog::CATALOG;
-use rehearsal::scenarios::{Request, load_text};
-use rehearsal::sim::plan::Watch;
-use rehearsal::sim::record::{Head, Judgement};
+use rehearsal_protocols_storage::entries::ALL;
+use rehearsal_protocols_testing::scenarios::run_text;
+use rehearsal_sim::record::{Head, Judgement};
 
 /// Runs 100 writes through n1 on four servers.
 fn run(tables: &str) -> Result<Head, String> {
@@ -12,9 +11,7 @@ fn run(tables: &str) -> Result<Head, String> {
          workload = {{ rate = '20/s', arrivals = 'constant', stop = '5.01s', mix.put = 1 }}\n\
          [cassandra]\n{tables}"
     );
-    let loaded = load_text(text.as_bytes(), &Request::of("test.toml"), CATALOG)
-        .map_err(|report| report.to_string())?;
-    let head = (loaded.entry.run)(&loaded.plan, 1, &Watch::QUIET).head;
+    let head = run_text(ALL, &text)?;
     assert_eq!(head.violations, []);
     Ok(head)
 }
@@ -83,7 +80,7 @@ fn a_periodic_commit_log_qualifies_a_pass() {
              [cassandra]\nread_consistency = 'QUORUM'\nwrite_consistency = 'QUORUM'\n\
              commitlog_sync = '{sync}'"
         );
-        crate::support::run(&crate::support::from_text("test", &text), 1).head.headline()
+        run_text(ALL, &text).unwrap().headline()
     };
     assert!(headline("periodic").contains("stale reads after a restart"));
     assert!(!headline("batch").contains("stale reads"));

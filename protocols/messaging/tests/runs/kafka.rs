@@ -3,17 +3,12 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use rehearsal::protocols::catalog::CATALOG;
-use rehearsal::scenarios::{Request, load_all};
-
-use crate::support::{bundled, run};
-
-fn owned(settings: &[&str]) -> Vec<String> {
-    settings.iter().map(ToString::to_string).collect()
-}
+use rehearsal_protocols_messaging::entries::ALL;
+use rehearsal_protocols_testing::scenarios::{load, run, run_text};
+use rehearsal_sim::record::Judgement;
 
 fn metrics(scenario: &str, settings: &[&str]) -> BTreeMap<Cow<'static, str>, i64> {
-    run(&bundled(scenario, &owned(settings))[0], 1).head.metrics
+    run(&load(ALL, scenario, settings, &[]).unwrap(), 1).metrics
 }
 
 #[test]
@@ -78,10 +73,8 @@ fn invalid_settings_are_rejected_with_their_cause() {
         (&["cluster.brokers=2"], "replication factor of 3"),
     ];
     for (settings, cause) in cases {
-        let set = owned(settings);
-        let request = Request { set: &set, ..Request::of("kafka/broker-crash") };
-        let Err(report) = load_all(&request, CATALOG) else { panic!("{settings:?} was accepted") };
-        assert!(report.render(false).contains(cause), "{report}");
+        let error = load(ALL, "kafka/broker-crash", settings, &[]).err().expect(cause);
+        assert!(error.contains(cause), "{error}");
     }
 }
 
@@ -109,4 +102,20 @@ fn a_restarted_controller_continues_from_the_latest_metadata() {
     ]"#;
     let run = metrics("kafka/broker-crash", &[faults, "cluster.controllers=1"]);
     assert_eq!(run["leader_elections"], 1);
+}
+
+#[test]
+fn the_largest_topic_survives_a_broker_crash() {
+    let text = "protocol = 'kafka'\nduration = '6s'\ncluster = { brokers = 4, consumers = 2 }\n\
+        workload = { rate = '20/s', keys = 100000, stop = '3s' }\n\
+        fault = [{ at = '2s', crash = 'n3' }]\n\
+        [kafka]\ntopic = [{ partitions = 10000, replication.factor = 3 }]\n\
+        broker.broker.heartbeat.interval.ms = 200\nbroker.broker.session.timeout.ms = 1000\n\
+        broker.group.initial.rebalance.delay.ms = 0\nconsumer.auto.offset.reset = 'earliest'\n\
+        consumer.heartbeat.interval.ms = 200\n\
+        consumer.partition.assignment.strategy = 'cooperative-sticky'";
+    let head = run_text(ALL, text).unwrap();
+    assert_eq!((head.verdict, head.metrics["leader_elections"]), (Judgement::Pass, 2500));
+    assert!(head.metrics["records_sent"] > 40);
+    assert_eq!(head.metrics["records_delivered"], head.metrics["records_sent"]);
 }

@@ -1,0 +1,14 @@
+//! The checks that every protocol of this family gets.
+
+use rehearsal_protocols_coordination::entries::ALL;
+use rehearsal_protocols_testing::scenarios;
+
+#[test]
+fn every_protocol_runs_under_faults() {
+    scenarios::survive_faults(ALL, &[]);
+}
+
+#[test]
+fn planted_bugs_are_detected() {
+    scenarios::detect_planted_bugs(ALL);
+}
