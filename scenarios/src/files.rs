@@ -12,7 +12,6 @@ use crate::diagnose;
 use crate::library;
 use crate::report::Finding;
 use crate::source::Site;
-use crate::suggest;
 use crate::text::{self, MAX_SOURCE_BYTES};
 
 /// Where a text came from: what its `extends` is relative to.
@@ -24,6 +23,8 @@ pub(crate) enum Origin {
     File(PathBuf),
     /// A file in a snapshot, which maps paths to contents.
     Snapshot(PathBuf, Arc<BTreeMap<String, String>>),
+    /// A bundled scenario as a snapshot has it. Another version may have bundled another text.
+    BundledSnapshot(String, Arc<BTreeMap<String, String>>),
     /// Nowhere; it builds on nothing.
     Memory,
 }
@@ -44,11 +45,12 @@ pub(crate) fn open(source: &str) -> Result<Found, Finding> {
             return Ok(built_in(bundled));
         }
         if !Path::new(source).exists() {
-            let names = library::ALL.iter().chain(library::PROGRAMS).map(|bundled| bundled.name);
-            return Err(diagnose::unknown_scenario(source, suggest::nearest(source, names)));
+            return Err(diagnose::unknown_scenario(source));
         }
     }
-    let bytes = read(Path::new(source), source, None, MAX_SOURCE_BYTES)?;
+    // A handout's folder has the name of its exercise.
+    let bytes = read(Path::new(source), source, None, MAX_SOURCE_BYTES)
+        .map_err(|error| diagnose::other_meanings(error, source))?;
     Ok(Found { origin: Origin::File(source.into()), shown: source.to_owned(), bytes })
 }
 
@@ -65,13 +67,15 @@ pub(crate) fn open_base(
         return Err(diagnose::extends_leaves(site.clone()));
     }
     match from {
-        Origin::Bundled(name) => {
+        Origin::Bundled(name) | Origin::BundledSnapshot(name, _) => {
             let topic = name.rsplit_once('/').map_or("", |(topic, _)| topic);
             let plain = base.trim_start_matches("./");
             let name = format!("{topic}/{}", plain.strip_suffix(".toml").unwrap_or(plain));
-            let bundled = library::find(&name).or_else(|| library::data(&name));
-            let missing = || diagnose::missing_file(Some(site.clone()), base, None);
-            bundled.map(built_in).ok_or_else(missing)
+            let found = match from {
+                Origin::BundledSnapshot(_, files) => bundled_in_snapshot(&name, files),
+                _ => library::find(&name).or_else(|| library::data(&name)).map(built_in),
+            };
+            found.ok_or_else(|| diagnose::missing_file(Some(site.clone()), base, None))
         }
         Origin::File(file) => {
             let folder = file.parent().unwrap_or(Path::new(""));
@@ -103,6 +107,19 @@ pub(crate) fn in_snapshot(path: PathBuf, files: &Arc<BTreeMap<String, String>>) 
     Some(Found { origin: Origin::Snapshot(path, Arc::clone(files)), shown, bytes })
 }
 
+pub(crate) fn bundled_in_snapshot(
+    name: &str,
+    files: &Arc<BTreeMap<String, String>>,
+) -> Option<Found> {
+    let shown = bundled_label(name);
+    let bytes = files.get(&shown)?.clone().into_bytes();
+    Some(Found {
+        origin: Origin::BundledSnapshot(name.to_owned(), Arc::clone(files)),
+        shown,
+        bytes,
+    })
+}
+
 impl Origin {
     /// The same for two ways of naming one file.
     pub(crate) fn identity(&self) -> Origin {
@@ -118,7 +135,7 @@ impl Origin {
     pub(crate) fn name(&self) -> String {
         let Origin::File(path) = self else {
             return match self {
-                Origin::Bundled(name) => name.clone(),
+                Origin::Bundled(name) | Origin::BundledSnapshot(name, _) => name.clone(),
                 _ => String::new(),
             };
         };
@@ -137,12 +154,15 @@ impl Origin {
 pub(crate) fn built_in(bundled: &library::Bundled) -> Found {
     Found {
         origin: Origin::Bundled(bundled.name.to_owned()),
-        shown: match bundled.name.ends_with(".csv") {
-            true => format!("{} (built in)", bundled.name),
-            false => format!("{}.toml (built in)", bundled.name),
-        },
+        shown: bundled_label(bundled.name),
         bytes: bundled.text.as_bytes().to_vec(),
     }
+}
+
+/// The name of a bundled file in messages. Stored snapshots use it as their key.
+fn bundled_label(name: &str) -> String {
+    let extension = if name.ends_with(".csv") { "" } else { ".toml" };
+    format!("{name}{extension} (built in)")
 }
 
 fn read(path: &Path, shown: &str, site: Option<&Site>, limit: u64) -> Result<Vec<u8>, Finding> {

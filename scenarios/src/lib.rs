@@ -80,5 +80,7 @@ pub use schema::schema;
 pub use starter::starter;
 pub use suggest::nearest;
 #[doc(hidden)]
+pub use suggest::{did_you_mean, similar};
+#[doc(hidden)]
 pub use swarm::SearchSpace;
 pub use swarm::{Drawn, Swarm};

@@ -181,9 +181,11 @@ pub fn load_snapshot(
     request: &Request<'_>,
     catalog: &[Entry],
 ) -> Result<Variants, Report> {
-    match files::in_snapshot(request.source.into(), &Arc::new(snapshot)) {
+    let (source, snapshot) = (request.source, Arc::new(snapshot));
+    let name = aliases::scenario(source, catalog).map_or(source, |bundled| bundled.name);
+    let bundled = || files::bundled_in_snapshot(name, &snapshot);
+    match files::in_snapshot(source.into(), &snapshot).or_else(bundled) {
         Some(found) => Draft::read(found, request, catalog)?.all(catalog),
-        // A bundled scenario has no path.
         None => load_all(request, catalog),
     }
 }
@@ -292,7 +294,7 @@ impl Draft {
         let said = set.chain(matrix.iter().flat_map(Matrix::paths).cloned()).collect();
         let name = if origin == Origin::Memory { request.source.to_owned() } else { name };
         let scenario = match &origin {
-            Origin::Bundled(name) => name.clone(),
+            Origin::Bundled(name) | Origin::BundledSnapshot(name, _) => name.clone(),
             _ => request.source.to_owned(),
         };
         let fingerprint = fingerprint(&scenario, &sources, request);

@@ -1,5 +1,12 @@
 //! "Did you mean": the nearest of the names that would have been right.
 
+use rehearsal_core::sort::CompactSort;
+
+/// The maximum number of names in a list.
+pub(crate) const MAX_LISTED: usize = 24;
+/// The maximum number of names in a suggestion.
+const MAX_SUGGESTED: usize = 8;
+
 /// The candidate that `word` is probably a slip of.
 pub fn nearest<'a>(word: &str, candidates: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let plain = flatten(word);
@@ -10,6 +17,48 @@ pub fn nearest<'a>(word: &str, candidates: impl IntoIterator<Item = &'a str>) ->
         .filter(|(distance, candidate)| *distance <= tolerance(&plain, candidate))
         .min_by_key(|(distance, _)| *distance)
         .map(|(_, candidate)| candidate)
+}
+
+/// The candidates that `name` may be a part or a misspelling of, best first. Not a stable API.
+#[doc(hidden)]
+pub fn similar<'a>(name: &str, candidates: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
+    let (plain, candidates) = (flatten(name), Vec::from_iter(candidates));
+    let mut found = candidates.clone();
+    found.retain(|candidate| plain.len() > 1 && flatten(candidate).contains(&plain));
+    found.compact_sort_by(|a, b| a.len().cmp(&b.len()));
+    let slip = nearest(name, candidates.iter().copied()).filter(|near| !found.contains(near));
+    found.extend(slip);
+    if !found.is_empty() {
+        return found;
+    }
+    // Otherwise, those that share the most words with it, and more than half of them.
+    let shared = |candidate: &str| {
+        let has = |word: &&str| {
+            words(candidate).any(|other| other.starts_with(*word))
+                || nearest(word, words(candidate)).is_some()
+        };
+        words(name).filter(has).count()
+    };
+    let best = candidates.iter().map(|candidate| shared(candidate)).max().unwrap_or(0);
+    let is_close = 2 * best > words(name).count();
+    candidates.into_iter().filter(|candidate| is_close && shared(candidate) == best).collect()
+}
+
+fn words(name: &str) -> impl Iterator<Item = &str> {
+    name.split(['-', '_', '/', ' ']).filter(|word| !word.is_empty()).take(16)
+}
+
+/// `did you mean "a" or "b"?`, unless there are no names. Not a stable API.
+#[doc(hidden)]
+pub fn did_you_mean(names: &[&str], quote: char) -> Option<String> {
+    let quoted = names.iter().take(MAX_SUGGESTED).map(|name| format!("{quote}{name}{quote}"));
+    let mut quoted: Vec<String> = quoted.collect();
+    let last = match names.len().saturating_sub(MAX_SUGGESTED) {
+        0 => quoted.pop()?,
+        more => format!("{more} more"),
+    };
+    let or = if quoted.is_empty() { "" } else { " or " };
+    Some(format!("did you mean {}{or}{last}?", quoted.join(", ")))
 }
 
 /// Names of numbered things differ by their numbers on purpose: `n9` is no slip of `n1`.
@@ -37,11 +86,10 @@ fn flatten(word: &str) -> String {
 
 /// `` `a`, `b` and `c` ``; a long list is cut.
 pub(crate) fn list<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
-    const MOST: usize = 24;
     let mut quoted: Vec<String> = names.into_iter().map(|name| format!("`{name}`")).collect();
-    if quoted.len() > MOST {
-        let more = quoted.len() - MOST;
-        quoted.truncate(MOST);
+    if quoted.len() > MAX_LISTED {
+        let more = quoted.len() - MAX_LISTED;
+        quoted.truncate(MAX_LISTED);
         return format!("{} and {more} more", quoted.join(", "));
     }
     match quoted.pop() {
@@ -64,6 +112,22 @@ mod tests {
         assert_eq!(nearest("server", names), Some("servers"));
         assert_eq!(nearest("n9", names), None);
         assert_eq!(nearest("quorum", names), None);
+    }
+
+    #[test]
+    fn parts_and_misspelt_parts_are_found() {
+        let names = ["old-vote-counted", "older-term-counted", "bug:E4"];
+        for name in ["older-term", "OLDER_TERM", "older-trem", "term-older", "older-term-lost"] {
+            assert_eq!(similar(name, names), ["older-term-counted"], "{name}");
+        }
+        assert_eq!(similar("e4", names), ["bug:E4"]);
+        assert_eq!(
+            did_you_mean(&similar("counted", names), '`').unwrap(),
+            "did you mean `old-vote-counted` or `older-term-counted`?"
+        );
+        for name in ["", "-", "quorum", "lost-term"] {
+            assert_eq!(did_you_mean(&similar(name, names), '`'), None, "{name}");
+        }
     }
 
     #[test]

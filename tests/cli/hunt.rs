@@ -107,7 +107,7 @@ fn what_is_never_reached_proves_nothing() {
 fn mistakes_are_told() {
     let place = Place::new();
     let said = place.run(&["hunt", "stale-answers"]).exits(2);
-    assert!(said.err.contains("did you mean stale-answer"), "{}", said.err);
+    assert!(said.err.contains("did you mean `stale-answer`"), "{}", said.err);
     let said = place.run(&["hunt", "stale-answer", "--scenario", "nowhere.toml"]).exits(2);
     assert!(said.err.contains("to hunt stale-answer"), "{}", said.err);
     let said = place.run(&["hunt", "stale-answer", "--seeds", "9..3"]).exits(2);

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use rehearsal_scenarios::shrink::Budget;
-use rehearsal_scenarios::{Loaded, Request, load, nearest};
+use rehearsal_scenarios::{Loaded, Request, did_you_mean, load, similar};
 use rehearsal_sim::bug::BugInfo;
 use rehearsal_sim::catalog::Entry;
 
@@ -82,9 +82,9 @@ pub fn targets(
     for name in bugs {
         let is_it = |(_, bug): &&(Entry, BugInfo)| bug.slug == name || bug.id == Some(name);
         let Some(one) = all.iter().find(is_it) else {
-            let known = all.iter().map(|(_, bug)| bug.slug);
-            let help = match nearest(name, known) {
-                Some(near) => format!("did you mean {near}? `list bugs` shows all"),
+            let known = all.iter().flat_map(|(_, bug)| [Some(bug.slug), bug.id]).flatten();
+            let help = match did_you_mean(&similar(name, BTreeSet::from_iter(known)), '`') {
+                Some(question) => format!("{question} `list bugs` shows all"),
                 None => "`list bugs` shows all".to_owned(),
             };
             return Err(Failure::new(format!("there is no bug {}", clean(name)), help));

@@ -92,15 +92,6 @@ pub(crate) fn unreadable(site: Option<Site>, name: &str, why: &str) -> Finding {
         .help("specify a readable text file")
 }
 
-pub(crate) fn unknown_scenario(name: &str, near: Option<&str>) -> Finding {
-    Finding::nowhere(None, format!("unknown scenario `{name}`"))
-        .help_if(near.map(|near| format!("did you mean `{near}`?")))
-        .help(
-            "`rehearsal list scenarios` lists the bundled scenarios; for a file, include the \
-             .toml extension",
-        )
-}
-
 pub(crate) fn extends_leaves(site: Site) -> Finding {
     Finding::error(site, "a scenario cannot refer to a file outside its folder")
         .help("use a file in the same folder or a subfolder, like \"base.toml\"")

@@ -6,6 +6,7 @@ mod files;
 mod limits;
 mod matrix;
 mod misread;
+mod names;
 mod network;
 mod trouble;
 mod validation;
@@ -16,6 +17,7 @@ pub(crate) use files::*;
 pub(crate) use limits::*;
 pub(crate) use matrix::*;
 pub(crate) use misread::{expected_names, misread, missing_field, unknown_field, unknown_key};
+pub(crate) use names::*;
 pub(crate) use network::*;
 pub(crate) use trouble::*;
 pub(crate) use validation::*;
@@ -93,11 +95,15 @@ pub(crate) fn duration_too_long(site: Site) -> Finding {
 pub(crate) fn unknown_bug(site: Site, name: &str, protocol: &str, known: &[BugInfo]) -> Finding {
     let names: Vec<&str> =
         known.iter().flat_map(|bug| [Some(bug.slug), bug.id]).flatten().collect();
-    let near = suggest::nearest(name, names.iter().copied());
+    let similar = suggest::similar(name, names.iter().copied());
     let finding = Finding::error(site, format!("{protocol} has no planted bug \"{name}\""))
-        .help_if(near.map(|near| format!("did you mean \"{near}\"?")));
+        .help_if(suggest::did_you_mean(&similar, '"'));
     if known.is_empty() {
         return finding.help(format!("{protocol} defines no planted bugs"));
+    }
+    if names.len() > suggest::MAX_LISTED {
+        let count = known.len();
+        return finding.help(format!("`rehearsal list bugs {protocol}` lists all {count}"));
     }
     finding.help(format!("available bugs: {}", suggest::list(names)))
 }

@@ -255,6 +255,8 @@ fn scenario(origin: &Origin, table: &CheckTable) -> String {
                 || format!("{}.toml", file.trim_end_matches(".toml").trim_end_matches(".expect"));
             path.with_file_name(own.map_or_else(beside, str::to_owned)).display().to_string()
         }
-        Origin::Memory | Origin::Snapshot(..) => own.unwrap_or_default().to_owned(),
+        Origin::Memory | Origin::Snapshot(..) | Origin::BundledSnapshot(..) => {
+            own.unwrap_or_default().to_owned()
+        }
     }
 }

@@ -1,0 +1,58 @@
+//! Hints for a scenario name that is incomplete, or that names a topic, a demo or an exercise.
+
+use crate::gallery::{BUILT_IN, Gallery};
+use crate::report::Finding;
+use crate::{exercise, library, suggest};
+
+fn scenarios() -> impl Iterator<Item = &'static str> {
+    library::ALL.iter().chain(library::PROGRAMS).map(|bundled| bundled.name)
+}
+
+pub(crate) fn unknown_scenario(name: &str) -> Finding {
+    let error = Finding::nowhere(None, format!("unknown scenario `{name}`"));
+    let error = other_meanings(error, name);
+    if !error.help_lines().is_empty() {
+        return error;
+    }
+    error.help_if(suggest::did_you_mean(&suggest::similar(name, scenarios()), '`')).help(
+        "`rehearsal list scenarios` lists the bundled scenarios; for a file, include the .toml \
+         extension",
+    )
+}
+
+/// Adds a hint for each topic, demo and exercise that has this name.
+pub(crate) fn other_meanings(mut error: Finding, name: &str) -> Finding {
+    let is_named = |other: &str| other.eq_ignore_ascii_case(name.trim_end_matches('/'));
+    let topic = scenarios().find_map(|example| {
+        let (topic, _) = example.split_once('/')?;
+        is_named(topic).then_some((topic, example))
+    });
+    if let Some((topic, example)) = topic {
+        error = error.help(format!(
+            "`{topic}` is a topic; `rehearsal list scenarios {topic}/` lists its scenarios, such as \
+             `{example}`"
+        ));
+    }
+    let gallery = Gallery::read(BUILT_IN).expect("the built-in gallery is valid");
+    if let Some(demo) = gallery.demos.iter().find(|demo| is_named(&demo.id)) {
+        let mut names: Vec<&str> = Vec::new();
+        for show in &demo.shows {
+            if !names.contains(&show.scenario.as_str()) {
+                names.push(&show.scenario);
+            }
+        }
+        let (id, names) = (&demo.id, suggest::list(names));
+        error = error.help(format!(
+            "`{id}` is a demo that runs {names}; `rehearsal gallery --out gallery {id}` writes its pages"
+        ));
+    }
+    if let Some(found) = gallery.topics.iter().find(|one| topic.is_none() && is_named(&one.name)) {
+        let name = &found.name;
+        error = error.help(format!(
+            "`{name}` is a topic of the demos; `rehearsal list demos {name}` lists them"
+        ));
+    }
+    error.help_if(exercise::names().find(|one| is_named(one)).map(|name| {
+        format!("`{name}` is an exercise; `rehearsal exercise {name}` writes its handout")
+    }))
+}
