@@ -14,6 +14,7 @@ use rehearsal_sim::record::Judgement;
 use serde::Serialize;
 
 use super::export::Export;
+use super::open::Open;
 use super::print::{self, BOLD, DIM, PLAIN};
 use super::results::Shelf;
 use super::variants::differences::{differences, lead_with_key_figures};
@@ -48,6 +49,8 @@ pub(crate) struct Args {
     /// Print one JSON object instead of text
     #[arg(long)]
     json: bool,
+    #[command(flatten)]
+    open: Open,
     /// Run each candidate once and write a side-by-side replay that starts at the first difference.
     /// Without --seeds, each uses its own seed: `--set-b seed=2` compares two seeds
     #[arg(long, conflicts_with_all = ["json", "jobs", "export"])]
@@ -236,7 +239,7 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
         }
     }
     if args.replay {
-        return replay::pair::write(&shelf, &candidates, seeds.map(|seeds| seeds.start));
+        return replay::pair::write(&shelf, &candidates, seeds.map(|it| it.start), args.open);
     }
     let seeds = seeds.unwrap_or_else(|| default_seeds(first.loaded.plan.seed, SEEDS));
     let arrivals = Arrivals::of([&first.loaded, &second.loaded]);
@@ -269,8 +272,10 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
         comparison.notes.clear();
         lead_with_key_figures(&mut comparison);
     }
-    let text = (!args.json).then(|| text(&comparison));
-    Page::of(comparison, output, text).publish(&shelf, "compare", &key, &args.export)?;
+    let text = (!args.json).then(|| text(&comparison) + "\n");
+    let remarks = [&first.loaded.remarks, &second.loaded.remarks];
+    let page = Page::of(comparison, output, text);
+    args.open.page(&page.publish(&shelf, "compare", &key, &args.export, &remarks)?);
     Ok(exit)
 }
 

@@ -1,11 +1,12 @@
-//! `rehearsal list`: what there is.
+//! `rehearsal list`: the bundled scenarios and other built-in items.
 
-use std::fmt::{self, Write as _};
+use std::ffi::OsStr;
 
 use clap::ValueEnum;
-use rehearsal_experiments::table::{self, Column};
-use rehearsal_scenarios::Request;
+use clap::builder::{PossibleValue, StringValueParser, TypedValueParser};
+use rehearsal_scenarios::exercise::{self, Exercise};
 use rehearsal_scenarios::library::{self, Bundled};
+use rehearsal_scenarios::{Request, nearest};
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::check;
 use rehearsal_sim::script::COMMANDS;
@@ -40,9 +41,11 @@ const CLUSTER: (&str, &str, &str) = (
 /// Arguments of `list`.
 #[derive(clap::Args, Debug)]
 pub(crate) struct Args {
-    /// What to list
-    #[arg(value_enum)]
-    what: What,
+    /// What to list; any other word filters the scenarios [default: an overview]
+    #[arg(value_parser = KindOrFilter)]
+    what: Option<String>,
+    /// List only the items whose name, description, protocol or topic contains each of these words
+    filter: Vec<String>,
     /// Print a JSON array with one object per item
     #[arg(long)]
     json: bool,
@@ -57,6 +60,8 @@ enum What {
     Demos,
     /// The protocols, with roles, operations, messages and timers
     Protocols,
+    /// The exercises for students
+    Exercises,
     /// The checked properties, with their sources
     Properties,
     /// The bugs that can be planted
@@ -73,221 +78,299 @@ enum What {
     Checkers,
 }
 
+/// Accepts any word, and offers the kinds to the help and to completions.
+#[derive(Clone)]
+struct KindOrFilter;
+
+impl TypedValueParser for KindOrFilter {
+    type Value = String;
+
+    fn parse_ref(
+        &self,
+        command: &clap::Command,
+        arg: Option<&clap::Arg>,
+        value: &OsStr,
+    ) -> Result<String, clap::Error> {
+        StringValueParser::new().parse_ref(command, arg, value)
+    }
+
+    fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
+        Some(Box::new(kinds()))
+    }
+}
+
+fn kinds() -> impl Iterator<Item = PossibleValue> {
+    What::value_variants().iter().filter_map(ValueEnum::to_possible_value)
+}
+
+/// An entry of a list.
+struct Item {
+    /// The protocol or topic under which it is printed; empty if there is none.
+    heading: String,
+    text: String,
+    json: Value,
+}
+
+impl Item {
+    fn new(name: &str, description: &str, mut json: Value, text: String) -> Item {
+        json["name"] = name.into();
+        json["description"] = description.into();
+        Item { heading: String::new(), text, json }
+    }
+
+    /// An item that is one line: its name in a column of `width`, then its title.
+    fn titled(name: &str, title: &str, width: usize) -> Item {
+        let text = format!("{BOLD}{name:<width$}{PLAIN}  {title}\n");
+        Item { heading: String::new(), text, json: json!({ "name": name, "title": title }) }
+    }
+
+    fn under(self, heading: &str) -> Item {
+        Item { heading: heading.to_owned(), ..self }
+    }
+}
+
+/// Whether each word of the filter occurs in one of the texts, ignoring case.
+fn matches(filter: &[String], texts: &str) -> bool {
+    let texts = texts.to_lowercase();
+    filter.iter().all(|word| texts.contains(&word.to_lowercase()))
+}
+
 pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
+    let items = match &args.what {
+        None => overview(catalog),
+        Some(word) => match What::from_str(word, true) {
+            Ok(what) => {
+                let items = items(catalog, what, &args.filter);
+                if items.is_empty() {
+                    say::err(&empty_note(what, word, &args.filter));
+                }
+                items
+            }
+            Err(_) => search(catalog, word, &args.filter)?,
+        },
+    };
     if args.json {
-        say::out(&format!("{}\n", items(catalog, args.what)))?;
+        say::out(&format!("{}\n", Value::from_iter(items.into_iter().map(|item| item.json))))?;
         return Ok(Exit::Held);
     }
     let mut text = String::new();
-    let written = match args.what {
-        What::Scenarios => scenarios(&mut text, catalog),
-        What::Demos => demos(&mut text),
-        What::Protocols => catalog.iter().try_for_each(|entry| protocol(&mut text, entry)),
-        What::Properties => properties(&mut text, catalog),
-        What::Bugs => bugs(&mut text, catalog),
-        What::Probes => probes(&mut text, catalog),
-        What::Commands => commands(&mut text),
-        What::Models => list_models(&mut text),
-        What::Checkers => checkers(&mut text),
-        What::Formats => list_formats(&mut text),
-    };
-    written.expect("writing to a String cannot fail");
+    for group in items.chunk_by(|a, b| a.heading == b.heading) {
+        if !group[0].heading.is_empty() {
+            text += &format!("{BOLD}{}{PLAIN}\n", group[0].heading);
+        }
+        text.extend(group.iter().map(|item| item.text.as_str()));
+    }
+    if args.what.is_none() {
+        text +=
+            "\n`list KIND` lists one kind, and further words filter it: `list scenarios raft`.\n";
+    }
     say::out(&text)?;
     Ok(Exit::Held)
 }
 
-/// The items as a JSON array.
-fn items(catalog: &[Entry], what: What) -> Value {
-    let per_protocol = catalog.iter().flat_map(|entry| protocol_items(entry, what));
-    match what {
-        What::Scenarios => {
-            runnable(catalog).map(|one| json!({ "name": one.name, "title": one.title() })).collect()
+fn empty_note(what: What, kind: &str, filter: &[String]) -> String {
+    match (what, filter) {
+        (What::Scenarios, []) => {
+            "these protocols have no bundled scenarios; `new PROTOCOL` creates one\n".to_owned()
         }
-        What::Demos => {
-            let demos = gallery::built_in().demos.into_iter();
-            demos
-                .map(|one| json!({ "name": one.id, "topic": one.topic, "title": one.title }))
-                .collect()
-        }
-        What::Protocols | What::Bugs | What::Probes => per_protocol.collect(),
-        What::Properties => {
-            let common = COMMON_PROPERTIES
-                .map(|(name, text)| item(name, text, json!({ "protocol": null, "source": null })));
-            common.into_iter().chain(per_protocol).collect()
-        }
-        What::Commands => {
-            let commands = [&CLUSTER].into_iter().chain(COMMANDS);
-            commands
-                .map(|(name, arguments, text)| item(name, text, json!({ "arguments": arguments })))
-                .collect()
-        }
-        What::Models => MODELS
-            .iter()
-            .chain(EVENTUAL_COUNTERS)
-            .map(|one| {
-                item(
-                    one.name,
-                    one.sentence,
-                    json!({ "aliases": one.aliases, "operations": one.vocabulary }),
-                )
-            })
-            .collect(),
-        What::Formats => formats::ALL
-            .iter()
-            .map(|one| item(one.name, one.sentence, json!({ "aliases": one.aliases })))
-            .collect(),
-        What::Checkers => check::ALL
-            .iter()
-            .map(|one| {
-                item(one.name, one.sentence, json!({ "input": one.input, "source": one.citation }))
-            })
-            .collect(),
+        (_, []) => format!("there are no {kind}\n"),
+        _ => format!("no {kind} match `{}`\n", say::clean(&filter.join(" "))),
     }
 }
 
-/// The properties, bugs or probes of a protocol; otherwise the protocol itself.
-fn protocol_items(entry: &Entry, what: What) -> Vec<Value> {
-    let protocol = entry.name;
-    match what {
-        What::Properties => (entry.invariants)().iter().map(|one| item(one.name, one.sentence, json!({ "protocol": protocol, "source": one.citation }))).collect(),
-        What::Bugs => (entry.bugs)().iter().map(|bug| {
-                let fields = json!({
-                    "protocol": protocol, "id": bug.id, "property": bug.property, "source": bug.source,
-                });
-                item(bug.slug, bug.sentence, fields)
-        }).collect(),
-        What::Probes => entry.probes.iter().map(|one| item(one.name, one.sentence, json!({ "protocol": protocol }))).collect(),
-        _ => {
-            let roles: Value = (entry.roles)().iter().map(|role| json!({ "name": role.plural, "default_count": role.default_count })).collect();
-            let fields = json!({
-                "roles": roles, "operations": entry.operations, "messages": entry.messages,
-                "timers": entry.timers, "events": entry.events, "aliases": entry.aliases(),
-            });
-            vec![item(protocol, entry.summary, fields)]
+/// The kinds of items, with the topics of the scenarios.
+fn overview(catalog: &[Entry]) -> Vec<Item> {
+    let mut topics = Vec::new();
+    for one in bundled() {
+        let topic = one.name.split('/').next().unwrap_or_default();
+        if !topics.contains(&topic) && is_runnable(one, catalog) {
+            topics.push(topic);
         }
     }
+    let item = |kind: PossibleValue| {
+        let (name, about) = (kind.get_name(), kind.get_help().map(ToString::to_string));
+        let about = about.unwrap_or_default();
+        Item::new(name, &about, json!({}), format!("{BOLD}{name:<11}{PLAIN} {about}\n"))
+    };
+    let mut items: Vec<Item> = kinds().map(item).collect();
+    let scenarios = &mut items[What::Scenarios as usize];
+    scenarios.text.extend(topics.chunks(6).map(|line| format!("{:14}{}/\n", "", line.join("/  "))));
+    scenarios.json["topics"] = json!(topics);
+    items
 }
 
-fn item(name: &str, description: &str, mut fields: Value) -> Value {
-    fields["name"] = name.into();
-    fields["description"] = description.into();
-    fields
-}
-
-/// The bundled scenarios that this catalog can run.
-fn runnable(catalog: &[Entry]) -> impl Iterator<Item = &'static Bundled> {
-    library::ALL
-        .iter()
-        .chain(library::PROGRAMS)
-        .filter(|one| rehearsal_scenarios::load_all(&Request::of(one.name), catalog).is_ok())
-}
-
-fn scenarios(out: &mut String, catalog: &[Entry]) -> fmt::Result {
-    let all: Vec<&Bundled> = runnable(catalog).collect();
-    if all.is_empty() {
-        say::err("these protocols have no bundled scenarios; `new PROTOCOL` creates one\n");
+/// The scenarios that match `word`, which is not a kind.
+fn search(catalog: &[Entry], word: &str, filter: &[String]) -> Result<Vec<Item>, Failure> {
+    let kinds: Vec<PossibleValue> = kinds().collect();
+    let names: Vec<&str> = kinds.iter().map(PossibleValue::get_name).collect();
+    if let Some(near) = nearest(word, names.iter().copied()) {
+        let what = format!("unknown kind `{}`", say::clean(word));
+        return Err(Failure::new(what, format!("did you mean `{near}`?")));
     }
-    let rows: Vec<_> =
-        all.iter().map(|one| vec![one.name.to_owned(), one.title().to_string()]).collect();
-    let columns = [Column::left(0, 0).fitted().styled(BOLD), Column::left(2, 0)];
-    table::lines(&columns, &rows).iter().try_for_each(|line| writeln!(out, "{line}"))
+    let filter = [&[word.to_owned()], filter].concat();
+    let found = scenarios(catalog, &filter);
+    if found.is_empty() {
+        return Err(Failure::new(
+            format!("`{}` is not a kind and matches no scenario", say::clean(&filter.join(" "))),
+            format!("possible values: {}", names.join(", ")),
+        ));
+    }
+    Ok(found)
+}
+
+fn items(catalog: &[Entry], what: What, filter: &[String]) -> Vec<Item> {
+    // A protocol's exact name selects its items, and not those of others that mention it.
+    let named = filter.first().and_then(|word| Entry::find(catalog, word));
+    let (entries, filter) = match (what, named) {
+        (What::Properties | What::Bugs | What::Probes, Some(entry)) => {
+            (std::slice::from_ref(entry), &filter[1..])
+        }
+        _ => (catalog, filter),
+    };
+    let mut items: Vec<Item> = match what {
+        What::Scenarios => return scenarios(catalog, filter),
+        What::Demos => demos(),
+        What::Exercises => exercise::names()
+            .filter_map(|name| Exercise::load(name, catalog).ok())
+            .map(|one| Item::titled(&one.name, &one.title, 19))
+            .collect(),
+        What::Protocols => catalog.iter().map(protocol).collect(),
+        What::Properties => properties(entries),
+        What::Bugs => entries.iter().flat_map(bugs).collect(),
+        What::Probes => entries.iter().flat_map(probes).collect(),
+        What::Commands => [&CLUSTER].into_iter().chain(COMMANDS).map(command).collect(),
+        What::Models => models(),
+        What::Formats => list_formats(),
+        What::Checkers => checkers(),
+    };
+    items.retain(|item| {
+        let keys = ["name", "title", "description", "id", "aliases"];
+        let fields = keys.iter().filter_map(|key| item.json.get(key).filter(|it| !it.is_null()));
+        matches(filter, &fields.fold(item.heading.clone(), |all, field| format!("{all} {field}")))
+    });
+    items
+}
+
+fn bundled() -> impl Iterator<Item = &'static Bundled> {
+    library::ALL.iter().chain(library::PROGRAMS)
+}
+
+fn is_runnable(scenario: &Bundled, catalog: &[Entry]) -> bool {
+    rehearsal_scenarios::load_all(&Request::of(scenario.name), catalog).is_ok()
+}
+
+/// The bundled scenarios that match the filter and that this catalog can run.
+fn scenarios(catalog: &[Entry], filter: &[String]) -> Vec<Item> {
+    let found = bundled().filter(|one| matches(filter, &format!("{} {}", one.name, one.title())));
+    let found: Vec<&Bundled> = found.filter(|one| is_runnable(one, catalog)).collect();
+    let width = found.iter().map(|one| one.name.len()).max().unwrap_or(0);
+    found.iter().map(|one| Item::titled(one.name, one.title(), width)).collect()
 }
 
 /// The demos of the built-in gallery, topic by topic.
-fn demos(out: &mut String) -> fmt::Result {
-    let gallery = gallery::built_in();
+fn demos() -> Vec<Item> {
+    let (gallery, mut items) = (gallery::built_in(), Vec::new());
     for topic in &gallery.topics {
-        writeln!(out, "{BOLD}{}{PLAIN}", topic.name)?;
         for demo in gallery.demos.iter().filter(|demo| demo.topic == topic.name) {
-            writeln!(out, "  {:<3} {}", demo.id, demo.title)?;
+            items.push(Item {
+                heading: topic.name.clone(),
+                text: format!("  {:<3} {}\n", demo.id, demo.title),
+                json: json!({ "name": demo.id, "topic": demo.topic, "title": demo.title }),
+            });
         }
     }
-    Ok(())
+    items
 }
 
-fn protocol(out: &mut String, entry: &Entry) -> fmt::Result {
-    writeln!(out, "{BOLD}{}{PLAIN}{}  {}", entry.name, also(entry.aliases()), entry.summary)?;
-    let roles: Vec<String> = (entry.roles)()
-        .iter()
-        .map(|role| format!("{} (default {})", role.plural, role.default_count))
-        .collect();
+fn protocol(entry: &Entry) -> Item {
+    let roles = (entry.roles)();
+    let defaults =
+        roles.iter().map(|role| format!("{} (default {})", role.plural, role.default_count));
     let lists = [
-        ("roles", roles.join(", ")),
+        ("roles", defaults.collect::<Vec<_>>().join(", ")),
         ("operations", entry.operations.join(", ")),
         ("messages", entry.messages.join(", ")),
         ("timers", entry.timers.join(", ")),
         ("events", entry.events.join(", ")),
     ];
+    let mut text =
+        format!("{BOLD}{}{PLAIN}{}  {}\n", entry.name, also(entry.aliases()), entry.summary);
     for (what, names) in lists.iter().filter(|(_, names)| !names.is_empty()) {
-        writeln!(out, "  {what:<10}  {names}")?;
+        text += &format!("  {what:<10}  {names}\n");
     }
-    Ok(())
+    let roles = roles
+        .iter()
+        .map(|role| json!({ "name": role.plural, "default_count": role.default_count }));
+    let fields = json!({
+        "roles": Value::from_iter(roles), "operations": entry.operations, "messages": entry.messages,
+        "timers": entry.timers, "events": entry.events, "aliases": entry.aliases(),
+    });
+    Item::new(entry.name, entry.summary, fields, text)
 }
 
-fn properties(out: &mut String, catalog: &[Entry]) -> fmt::Result {
-    writeln!(out, "{BOLD}every protocol{PLAIN}")?;
-    for (name, sentence) in COMMON_PROPERTIES {
-        writeln!(out, "  {name}\n      {sentence}")?;
-    }
+fn properties(catalog: &[Entry]) -> Vec<Item> {
+    let mut items = Vec::from(COMMON_PROPERTIES.map(|(name, sentence)| {
+        let fields = json!({ "protocol": null, "source": null });
+        Item::new(name, sentence, fields, format!("  {name}\n      {sentence}\n"))
+            .under("every protocol")
+    }));
     for entry in catalog {
-        writeln!(out, "{BOLD}{}{PLAIN}", entry.name)?;
-        for property in (entry.invariants)() {
-            writeln!(out, "  {}\n      {}", property.name, property.sentence)?;
-            writeln!(out, "      {DIM}{}{PLAIN}", property.citation)?;
+        for one in (entry.invariants)() {
+            let (name, sentence, source) = (one.name, one.sentence, one.citation);
+            let text = format!("  {name}\n      {sentence}\n      {DIM}{source}{PLAIN}\n");
+            let fields = json!({ "protocol": entry.name, "source": source });
+            items.push(Item::new(name, sentence, fields, text).under(entry.name));
         }
     }
-    Ok(())
+    items
 }
 
-fn bugs(out: &mut String, catalog: &[Entry]) -> fmt::Result {
-    for entry in catalog {
-        let bugs = (entry.bugs)();
-        if bugs.is_empty() {
-            continue;
-        }
-        writeln!(out, "{BOLD}{}{PLAIN}", entry.name)?;
-        for bug in bugs {
-            let id = bug.id.map(|id| format!(" ({id})")).unwrap_or_default();
-            writeln!(out, "  {}{id}\n      {}", bug.slug, bug.sentence)?;
-            writeln!(out, "      violates {}; {DIM}{}{PLAIN}", bug.property, bug.source)?;
-        }
-    }
-    Ok(())
+fn bugs(entry: &Entry) -> impl Iterator<Item = Item> {
+    (entry.bugs)().into_iter().map(|bug| {
+        let id = bug.id.map(|id| format!(" ({id})")).unwrap_or_default();
+        let text = format!(
+            "  {}{id}\n      {}\n      violates {}; {DIM}{}{PLAIN}\n",
+            bug.slug, bug.sentence, bug.property, bug.source
+        );
+        let fields = json!({
+            "protocol": entry.name, "id": bug.id, "property": bug.property, "source": bug.source,
+        });
+        Item::new(bug.slug, bug.sentence, fields, text).under(entry.name)
+    })
 }
 
-fn probes(out: &mut String, catalog: &[Entry]) -> fmt::Result {
-    for entry in catalog.iter().filter(|entry| !entry.probes.is_empty()) {
-        writeln!(out, "{BOLD}{}{PLAIN}", entry.name)?;
-        for probe in entry.probes {
-            writeln!(out, "  {}\n      {}", probe.name, probe.sentence)?;
-        }
-    }
-    Ok(())
+fn probes(entry: &Entry) -> impl Iterator<Item = Item> {
+    entry.probes.iter().map(|one| {
+        let text = format!("  {}\n      {}\n", one.name, one.sentence);
+        Item::new(one.name, one.sentence, json!({ "protocol": entry.name }), text).under(entry.name)
+    })
 }
 
-fn commands(out: &mut String) -> fmt::Result {
-    for (name, takes, does) in [&CLUSTER].into_iter().chain(COMMANDS) {
-        let gap = if takes.is_empty() { "" } else { " " };
-        writeln!(out, "{BOLD}{name}{PLAIN}{gap}{takes}\n      {does}")?;
-    }
-    Ok(())
+fn command((name, arguments, description): &(&str, &str, &str)) -> Item {
+    let gap = if arguments.is_empty() { "" } else { " " };
+    let text = format!("{BOLD}{name}{PLAIN}{gap}{arguments}\n      {description}\n");
+    Item::new(name, description, json!({ "arguments": arguments }), text)
 }
 
-fn list_models(out: &mut String) -> fmt::Result {
-    for info in MODELS.iter().chain(EVENTUAL_COUNTERS) {
-        writeln!(out, "{BOLD}{}{PLAIN}{}", info.name, also(info.aliases))?;
-        writeln!(out, "      {}", info.sentence)?;
-        writeln!(out, "      {DIM}{}{PLAIN}", info.vocabulary)?;
-    }
-    Ok(())
+fn models() -> Vec<Item> {
+    let items = MODELS.iter().chain(EVENTUAL_COUNTERS).map(|one| {
+        let (name, sentence, aliases) = (one.name, one.sentence, also(one.aliases));
+        let operations = one.vocabulary;
+        let text = format!(
+            "{BOLD}{name}{PLAIN}{aliases}\n      {sentence}\n      {DIM}{operations}{PLAIN}\n"
+        );
+        Item::new(name, sentence, json!({ "aliases": one.aliases, "operations": operations }), text)
+    });
+    items.collect()
 }
 
-fn list_formats(out: &mut String) -> fmt::Result {
-    for info in formats::ALL {
-        writeln!(out, "{BOLD}{}{PLAIN}{}", info.name, also(info.aliases))?;
-        writeln!(out, "      {}", info.sentence)?;
-    }
-    Ok(())
+fn list_formats() -> Vec<Item> {
+    let items = formats::ALL.iter().map(|one| {
+        let text =
+            format!("{BOLD}{}{PLAIN}{}\n      {}\n", one.name, also(one.aliases), one.sentence);
+        Item::new(one.name, one.sentence, json!({ "aliases": one.aliases }), text)
+    });
+    items.collect()
 }
 
 /// Other names for something.
@@ -295,10 +378,13 @@ fn also(aliases: &[&str]) -> String {
     if aliases.is_empty() { String::new() } else { format!(" (also {})", aliases.join(", ")) }
 }
 
-fn checkers(out: &mut String) -> fmt::Result {
-    for checker in check::ALL {
-        writeln!(out, "{BOLD}{}{PLAIN}\n      {}", checker.name, checker.sentence)?;
-        writeln!(out, "      input: {}; {DIM}{}{PLAIN}", checker.input, checker.citation)?;
-    }
-    Ok(())
+fn checkers() -> Vec<Item> {
+    let items = check::ALL.iter().map(|one| {
+        let (name, sentence, input, source) = (one.name, one.sentence, one.input, one.citation);
+        let text = format!(
+            "{BOLD}{name}{PLAIN}\n      {sentence}\n      input: {input}; {DIM}{source}{PLAIN}\n"
+        );
+        Item::new(name, sentence, json!({ "input": input, "source": source }), text)
+    });
+    items.collect()
 }

@@ -12,6 +12,7 @@ mod explore;
 mod export;
 mod gallery;
 mod grade;
+mod help;
 mod hunt;
 mod idle;
 mod interrupt;
@@ -19,6 +20,7 @@ mod junit;
 mod list;
 mod man;
 mod new;
+mod open;
 mod options;
 mod print;
 mod progress;
@@ -36,6 +38,7 @@ mod sweep;
 mod trace;
 mod validate;
 mod variants;
+mod versions;
 
 use std::ffi::OsString;
 
@@ -64,8 +67,8 @@ pub enum Exit {
 }
 
 const AFTER_HELP: &str = "\
-Getting started: `list scenarios` shows the bundled scenarios, `run SCENARIO` simulates one and
-writes an HTML report, and `new PROTOCOL` creates a scenario file.
+Getting started: `list` shows what is bundled, `run raft/leader-crash --open` simulates a scenario
+and opens its report, and `help COMMAND` describes a command's options.
 
 Exit codes: 0 passed; 1 a property or expectation was violated, or a protocol panicked;
 2 invalid usage or input; 3 inconclusive; 101 a bug in rehearsal itself; 130 interrupted.";
@@ -78,6 +81,7 @@ struct Cli {
     command: Command,
 }
 
+// The order determines the groups in the help: see `help.rs`.
 #[derive(Subcommand, Debug)]
 enum Command {
     /// Run a scenario, or every point of its matrix, and write a report
@@ -86,23 +90,39 @@ enum Command {
     /// Run a scenario with many seeds in parallel and report the failures
     #[command(arg = bin::arg())]
     Sweep(sweep::Args),
-    /// Combine the shards of a sweep into the result of the whole sweep
+    /// Compare two scenarios, or two configurations of one, using the same seeds
     #[command(arg = bin::arg())]
-    Merge(sweep::merge::Args),
+    Compare(compare::Args),
+    /// List scenarios, protocols, properties, bugs, models and other built-in items
+    List(list::Args),
+    /// Write a starter scenario for a protocol
+    New(new::Args),
+    /// Step forward and backward through a run and inspect the causes of events
+    #[command(arg = bin::arg())]
+    Replay(replay::Args),
+    /// Print the event trace of a run, or export it for Perfetto or ShiViz
+    #[command(arg = bin::arg())]
+    Trace(trace::Args),
+    /// Regenerate the report of a stored run, or write an index of a results folder
+    Report(report::Args),
+    /// Run a step-by-step script and compare its output with the expected output
+    Script(script::Args),
     /// Search for a schedule of faults and messages that violates a property
     #[command(arg = bin::arg())]
     Explore(explore::Args),
     /// Reduce a failing run to a minimal scenario and explain the failure
     #[command(arg = bin::arg())]
     Shrink(shrink::Args),
-    /// Compare two scenarios, or two configurations of one, using the same seeds
-    #[command(arg = bin::arg())]
-    Compare(compare::Args),
+    /// Check recorded histories for linearizability, serializability and other guarantees
+    Check(check::Args),
+    /// Measure how often each planted bug is detected, and by which property
+    Hunt(hunt::Args),
     /// Find the value of a setting at which a criterion starts or stops holding
     #[command(arg = bin::arg())]
     Search(search::Args),
-    /// Measure how often each planted bug is detected, and by which property
-    Hunt(hunt::Args),
+    /// Combine the shards of a sweep into the result of the whole sweep
+    #[command(arg = bin::arg())]
+    Merge(sweep::merge::Args),
     /// Compare simulated results with theory, papers and real products
     Validate(validate::Args),
     /// Generate a static website of demonstration scenarios
@@ -111,22 +131,6 @@ enum Command {
     Exercise(exercise::Args),
     /// Grade one submission to an exercise, or a folder of submissions
     Grade(grade::Args),
-    /// Check recorded histories for linearizability, serializability and other guarantees
-    Check(check::Args),
-    /// Run a step-by-step script and compare its output with the expected output
-    Script(script::Args),
-    /// Print the event trace of a run, or export it for Perfetto or ShiViz
-    #[command(arg = bin::arg())]
-    Trace(trace::Args),
-    /// Step forward and backward through a run and inspect the causes of events
-    #[command(arg = bin::arg())]
-    Replay(replay::Args),
-    /// Regenerate the report of a stored run, or write an index of a results folder
-    Report(report::Args),
-    /// List scenarios, protocols, properties, bugs, models and other built-in items
-    List(list::Args),
-    /// Write a starter scenario for a protocol
-    New(new::Args),
     /// Print the JSON Schema or the reference for scenario files
     Schema(schema::Args),
     /// Print a shell completion script
@@ -163,7 +167,8 @@ fn execute(catalog: &[Entry], args: Vec<OsString>, before_run: BeforeRun) -> Exi
     if let Some(called) = args.first() {
         options::remember_program(called);
     }
-    let matches = match Cli::command().try_get_matches_from(redact::arguments(args, catalog)) {
+    let parser = help::grouped(Cli::command());
+    let matches = match parser.try_get_matches_from(redact::arguments(args, catalog)) {
         Ok(matches) => matches,
         Err(error) => {
             let failed = error.use_stderr();

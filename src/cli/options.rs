@@ -7,8 +7,8 @@ use std::sync::{Once, OnceLock};
 
 use rehearsal_experiments::runner::Options;
 pub(crate) use rehearsal_experiments::text::path_argument as file;
-use rehearsal_experiments::text::quote;
-use rehearsal_scenarios::{Loaded, MOST_POINTS, Report, Request, Variants};
+use rehearsal_experiments::text::{quote, shorten};
+use rehearsal_scenarios::{Loaded, MOST_POINTS, Report, Request, Severity, Variants};
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::Watch;
 use rehearsal_sim::record::{Head, ViolationKind};
@@ -76,6 +76,16 @@ impl Scenario {
     /// The same scenario at one point of its matrix.
     pub(crate) fn at(&self, point: Option<u32>) -> Scenario {
         Scenario { point, ..self.clone() }
+    }
+
+    /// The overrides, as a suffix for a title, which describes the scenario without them.
+    pub(crate) fn overrides(&self) -> String {
+        let set =
+            self.set.iter().filter(|set| setting(std::slice::from_ref(set), "title").is_none());
+        let bugs = self.bug.iter().map(|bug| format!("bug {bug}"));
+        let all: Vec<_> =
+            set.cloned().chain(bugs).map(|one| shorten(&say::clean(&one), 60)).collect();
+        if all.is_empty() { String::new() } else { format!(" (with {})", all.join(", ")) }
     }
 
     /// The command line that runs this again: `rehearsal run raft/leader-crash --seed 7`.
@@ -156,6 +166,17 @@ pub(crate) fn warn_unused_seed(set: &[String], first: u64) {
 pub(super) fn remark(remarks: &Report) {
     if !remarks.is_empty() {
         say::err(&format!("{}\n", remarks.render(true).trim_end()));
+    }
+}
+
+/// Adds the warnings from loading a scenario, if there are any, to the object that `--json` prints.
+pub(super) fn with_load_warnings(object: &str, remarks: &[&Report]) -> String {
+    let findings = remarks.iter().flat_map(|report| report.findings());
+    let warnings = findings.filter(|finding| finding.severity() == Severity::Warning);
+    let messages: Vec<&str> = warnings.map(|finding| finding.message()).collect();
+    match object.strip_prefix('{').filter(|_| !messages.is_empty()) {
+        Some(fields) => format!("{{\"load_warnings\":{},{fields}", serde_json::json!(messages)),
+        None => object.to_owned(),
     }
 }
 

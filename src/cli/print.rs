@@ -9,13 +9,21 @@ pub(crate) use rehearsal_experiments::text::{
 pub(crate) use rehearsal_experiments::violations::violations;
 use rehearsal_scenarios::Drawn;
 use rehearsal_sim::metrics::is_span;
-use rehearsal_sim::record::{Check, CheckStatus, Head, Judgement, KeyFigure, Measured, Record};
-use rehearsal_sim::time::Span;
+use rehearsal_sim::record::{
+    Check, CheckStatus, Head, Judgement, KeyFigure, Measured, Record, Violation,
+};
+use rehearsal_sim::time::{SimTime, Span};
 
 use super::say::clean;
 
-/// Faults that a summary names.
-const MOST_FAULTS: usize = 12;
+/// The length of the output without `--verbose`. Only warnings and failures can exceed it.
+const SHORT_LINES: usize = 20;
+/// The lines for faults, without and with `--verbose`.
+const FAULT_LINES: [usize; 2] = [3, 13];
+/// The lines of a checker's explanation without `--verbose`.
+const EXPLANATION_LINES: usize = 4;
+/// The width up to which warnings share a line.
+const WARNINGS_WIDTH: usize = 120;
 /// The longest measurement in a summary; what was violated is told in full below it.
 const MEASURED: usize = 60;
 /// The widest column of expectations.
@@ -30,12 +38,17 @@ pub(crate) fn badge(verdict: Judgement) -> String {
     }
 }
 
-/// A line for each warning of a number of runs.
+/// The warnings of a number of runs: a line for each, or several on a line if there are many.
 pub(crate) fn warnings(totals: &Totals, runs: usize) -> String {
-    totals
-        .warning_lines(runs as u64)
-        .map(|line| format!("{YELLOW}{}{PLAIN}\n", clean(&line)))
-        .collect()
+    let width = if totals.warnings.len() > 4 { WARNINGS_WIDTH } else { 0 };
+    let mut lines: Vec<String> = Vec::new();
+    for warning in totals.warning_lines(runs as u64).map(|text| clean(&text)) {
+        match lines.iter_mut().find(|line| line.len() + warning.len() < width) {
+            Some(line) => *line += &format!(" · {warning}"),
+            None => lines.push(warning),
+        }
+    }
+    lines.iter().map(|line| format!("{YELLOW}{line}{PLAIN}\n")).collect()
 }
 
 /// Summarizes the scenario that a swarm generated.
@@ -49,12 +62,101 @@ pub(crate) fn drawn(drawn: &Drawn) -> String {
     format!("generated     profile {}: {nodes}, {faults}{families}\n", drawn.profile)
 }
 
-/// The summary of a run.
-pub(crate) fn summary(record: &Record, wall_ns: u64) -> String {
+/// The lines that remain of the short output after these texts and `reserved` further lines.
+pub(crate) fn room(texts: &[&str], reserved: usize) -> usize {
+    let used: usize = texts.iter().map(|text| text.lines().count()).sum();
+    SHORT_LINES.saturating_sub(used + reserved)
+}
+
+/// The line that names what the short output omits.
+pub(crate) fn verbose_hint(omitted: &str) -> String {
+    format!("{DIM}more          add --verbose for {omitted}{PLAIN}\n")
+}
+
+/// Fits the lines of one kind into `limit` lines, of which the last counts the omitted ones.
+fn elide(lines: &[String], limit: usize, label: &str, noun: &str) -> String {
+    if lines.len() <= limit.max(1) {
+        return lines.concat();
+    }
+    let (shown, omitted) = lines.split_at(limit.saturating_sub(1));
+    match shown {
+        [] => format!("{label}{}\n", counted(omitted.len() as u64, noun)),
+        _ => format!("{}{:14}... and {} more\n", shown.concat(), "", omitted.len()),
+    }
+}
+
+/// The summary of a run. `room` is the number of lines for it, or `None` for all details.
+pub(crate) fn summary(
+    record: &Record,
+    wall_ns: u64,
+    overrides: &str,
+    room: Option<usize>,
+) -> String {
     let head = &record.head;
+    let mut top = headline_and_measures(head, wall_ns, overrides);
+    let stalled = head.legally_stuck.iter().map(|why| format!("stalled       {why}\n"));
+    let stalled: String = stalled.collect();
+    let faults = record.faults.iter().map(|band| {
+        let until = band.to_ns.map_or("the end".to_owned(), |to| Span(to).to_string());
+        format!(
+            "fault         {} {} from {} to {until}\n",
+            band.kind,
+            band.label,
+            Span(band.from_ns)
+        )
+    });
+    let faults: Vec<String> = faults.collect();
+    let faults = |limit| elide(&faults, limit, "injected      ", "fault");
+    let (rows, unexercised) = checks(head);
+    let Some(room) = room else {
+        top += &format!("messages      {}\n", messages(head));
+        return [top, faults(FAULT_LINES[1]), stalled, check_lines(&rows).concat(), unexercised]
+            .concat();
+    };
+    let (held, notable): (Vec<_>, Vec<_>) = rows
+        .into_iter()
+        .partition(|(check, _)| check.status == CheckStatus::Holds && check.checked_as.is_none());
+    let notable = check_lines(&merge_inconclusive(notable)).concat();
+    let room =
+        room.saturating_sub([&*top, &stalled, &notable, &unexercised].concat().lines().count());
+    let faults = faults(FAULT_LINES[0].min(room / 2));
+    // Expectations come first. The properties that hold are only counted.
+    let expectations = held.iter().filter(|(_, measured)| measured.is_some()).count();
+    let limit = room.saturating_sub(faults.lines().count()).min(expectations + 1);
+    let held = elide(&check_lines(&held), limit, &format!("{GREEN}holds{PLAIN}         "), "check");
+    [top, faults, stalled, notable, held, unexercised].concat()
+}
+
+/// The first violation without its causal chain, and a line for each further one.
+pub(crate) fn short_violations(
+    record: &mut Record,
+    found: &[Violation],
+    code: Option<&str>,
+) -> String {
+    let Some((first, others)) = found.split_first() else { return String::new() };
+    let mut first = first.clone();
+    if let Some(explanation) = &mut first.explanation
+        && explanation.details.len() > EXPLANATION_LINES
+    {
+        let omitted = explanation.details.split_off(EXPLANATION_LINES - 1);
+        explanation.details.push(format!("... and {} more lines", omitted.len()));
+    }
+    // A record without a trace has no causal chains.
+    let trace = std::mem::take(&mut record.trace);
+    let mut text = violations(record, &[first], code);
+    record.trace = trace;
+    for one in others {
+        let (at, message) = (SimTime(one.at_ns), lines(&one.message).join("\n  "));
+        text +=
+            &format!("{RED}violated{PLAIN}: {BOLD}{}{PLAIN} at {at}: {message}\n", one.property);
+    }
+    text
+}
+
+fn headline_and_measures(head: &Head, wall_ns: u64, overrides: &str) -> String {
     let mut out = String::new();
     let mut line = |text: String| writeln!(out, "{text}").expect("a string takes text");
-    line(format!("{}  {BOLD}{}{PLAIN}", badge(head.verdict), clean(&head.title)));
+    line(format!("{}  {BOLD}{}{PLAIN}{overrides}", badge(head.verdict), clean(&head.title)));
     line(format!(
         "{DIM}{} · seed {} · digest {} · {} simulated in {}, {} events{PLAIN}",
         clean(&head.scenario),
@@ -96,23 +198,7 @@ pub(crate) fn summary(record: &Record, wall_ns: u64) -> String {
     if !figures.is_empty() {
         line(format!("key figures   {}", clean(&figures.join(" · "))));
     }
-    line(format!("messages      {}", messages(head)));
-    for band in record.faults.iter().take(MOST_FAULTS) {
-        let until = band.to_ns.map_or("the end".to_owned(), |to| Span(to).to_string());
-        line(format!(
-            "fault         {} {} from {} to {until}",
-            band.kind,
-            band.label,
-            Span(band.from_ns)
-        ));
-    }
-    if record.faults.len() > MOST_FAULTS {
-        line(format!("              ... and {} more", record.faults.len() - MOST_FAULTS));
-    }
-    if let Some(why) = &head.legally_stuck {
-        line(format!("stalled       {why}"));
-    }
-    out + &checks(head)
+    out
 }
 
 fn messages(head: &Head) -> String {
@@ -135,8 +221,12 @@ fn messages(head: &Head) -> String {
     text
 }
 
-/// A line for each expectation, then for each property that no expectation names.
-fn checks(head: &Head) -> String {
+/// A check, with its measurement if it is an expectation.
+type CheckRow<'a> = (Check, Option<&'a str>);
+
+/// The expectations, then the properties that none of them names; and a line for the properties that
+/// were not exercised.
+fn checks(head: &Head) -> (Vec<CheckRow<'_>>, String) {
     let measured = head.expectations.iter().map(|one| Some(one.measured.as_str()));
     let mut rows: Vec<_> = head.expectation_checks().into_iter().zip(measured).collect();
     let mut unexercised = Vec::new();
@@ -148,11 +238,38 @@ fn checks(head: &Head) -> String {
             _ => rows.push((check, None)),
         }
     }
+    match unexercised.join(", ").as_str() {
+        "" => (rows, String::new()),
+        names => (rows, format!("not exercised {names}\n")),
+    }
+}
+
+/// Combines the expectations that are inconclusive for the same reason into one row of their keys.
+fn merge_inconclusive(rows: Vec<CheckRow<'_>>) -> Vec<CheckRow<'_>> {
+    let key = |name: &str| name.split(" = ").next().unwrap_or_default().to_owned();
+    let mut merged: Vec<CheckRow<'_>> = Vec::new();
+    for (check, reason) in rows {
+        let same = merged.iter_mut().find(|(other, other_reason)| {
+            [check.status, other.status] == [CheckStatus::Inconclusive; 2]
+                && reason == *other_reason
+        });
+        match same {
+            Some((first, _)) => {
+                first.name = format!("{}, {}", key(&first.name), key(&check.name));
+                first.evidence = None;
+            }
+            None => merged.push((check, reason)),
+        }
+    }
+    merged
+}
+
+fn check_lines(rows: &[CheckRow<'_>]) -> Vec<String> {
     let name = |check: &Check| clean(check.checked_as.as_ref().unwrap_or(&check.name));
     let widths = rows.iter().map(|(check, _)| name(check).chars().count());
     let width = widths.max().unwrap_or(0).min(EXPECTED);
-    let mut out = String::new();
-    for (check, measured) in &rows {
+    let mut out = Vec::new();
+    for (check, measured) in rows {
         let (colour, status) = match check.status {
             CheckStatus::Holds => (GREEN, "holds"),
             CheckStatus::Violated => (RED, "violated"),
@@ -173,10 +290,7 @@ fn checks(head: &Head) -> String {
         let examined =
             check.evidence.iter().map(|evidence| format!("{DIM}examined{PLAIN} {evidence}"));
         let details = found.into_iter().chain(examined).collect::<Vec<_>>().join(" · ");
-        out += &format!("{colour}{status:<13}{PLAIN} {:<width$}  {details}\n", name(check));
-    }
-    if !unexercised.is_empty() {
-        out += &format!("not exercised {}\n", unexercised.join(", "));
+        out.push(format!("{colour}{status:<13}{PLAIN} {:<width$}  {details}\n", name(check)));
     }
     out
 }

@@ -22,14 +22,24 @@ pub(crate) struct Args {
     out: Option<PathBuf>,
     #[command(flatten)]
     export: Export,
+    #[command(flatten)]
+    open: super::open::Open,
 }
 
 pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
     let folder = resolve(&args.folder)?;
     args.export.probe()?;
     if let Some(kind) = multi_run_kind(&folder) {
-        if args.export.is_requested() && args.out.is_none() {
-            return args.export.write(&plots(&folder)?, false).map(|()| Exit::Held);
+        let opens = args.open.is_requested && folder.join(PAGE).is_file();
+        if (args.export.is_requested() || opens) && args.out.is_none() {
+            if args.export.is_requested() {
+                args.export.write(&plots(&folder)?, false)?;
+            }
+            match opens {
+                true => args.open.page(&folder.join(PAGE)),
+                false => args.open.warn_unused("this folder has no page"),
+            }
+            return Ok(Exit::Held);
         }
         let file = if folder.join(PAGE).is_file() { PAGE } else { "sweep.json" };
         return Err(Failure::new(
@@ -48,6 +58,7 @@ pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
         if args.export.is_requested() {
             args.export.write(&export::run(&stored.record), is_stdout(&file))?;
         }
+        args.open.page(&file);
         return Ok(exit);
     }
     if folder.join("run.json").is_file() {
@@ -116,6 +127,7 @@ fn index(folder: &Path, args: &Args) -> Result<Exit, Failure> {
     if args.export.is_requested() {
         export_all(folder, &found, &args.export, is_stdout(&file))?;
     }
+    args.open.page(&file);
     Ok(exit)
 }
 

@@ -13,8 +13,11 @@ use rehearsal_sim::plan::Watch;
 use rehearsal_sim::record::{Judgement, Record, Violation, ViolationKind};
 
 use super::export::Export;
-use super::results::Shelf;
-use super::{BeforeRun, Exit, Failure, exec, options, print, progress, results, say, variants};
+use super::open::Open;
+use super::results::{self, Results, Shelf};
+use super::{
+    BeforeRun, Exit, Failure, exec, options, print, progress, results, say, variants, versions,
+};
 
 /// Arguments of `run`.
 #[derive(clap::Args, Debug)]
@@ -33,6 +36,11 @@ pub(crate) struct Args {
     /// Print one JSON object instead of text
     #[arg(long)]
     json: bool,
+    /// Print every check, causal chain and matrix point, and more faults
+    #[arg(long, short)]
+    verbose: bool,
+    #[command(flatten)]
+    open: Open,
     /// Check determinism: repeat the run twice in lockstep and show the first event that differs
     #[arg(long)]
     twice: bool,
@@ -80,11 +88,22 @@ pub(crate) fn main(catalog: &[Entry], args: &Args, before_run: BeforeRun) -> Res
         super::bin::require_repeatable("--twice", &loaded, seed)?;
     }
     let drawn = exec::drawn(&loaded, seed)?;
-    let (record, wall_ns) = simulate(args, &loaded, seed)?;
-    report(args, &shelf, &record, drawn.as_ref(), wall_ns)?;
+    let (mut record, wall_ns) = simulate(args, &loaded, seed)?;
+    let reproduce = args.scenario.reproduce(&record.head);
+    versions::warn_if_changed(shelf.folder(), &record.head, &reproduce);
+    let results = results::put_run(shelf, &record, drawn.as_ref(), Host::new(wall_ns, 1), &reproduce);
+    if !args.json {
+        // Print the results even if they could not be stored.
+        say::out(&text(args, &mut record, drawn.as_ref(), wall_ns, results.as_ref().ok()))?;
+    }
+    let results = results?;
+    if args.json {
+        say::out(&(options::with_load_warnings(&results.json, &[&variants.remarks]) + "\n"))?;
+    }
     if args.export.is_requested() {
         args.export.write(&rehearsal_reports::export::run(&record), args.json)?;
     }
+    args.open.page(&results.report);
     Ok(exit(record.head.verdict))
 }
 
@@ -111,7 +130,7 @@ fn matrix(args: &Args, variants: Variants) -> Result<Exit, Failure> {
         json: args.json,
         out: &args.out,
     };
-    variants::matrix::run(&asked, variants, &args.export)
+    variants::matrix::run(&asked, variants, &args.export, args.verbose, args.open)
 }
 
 /// Runs the scenario, twice if asked for; gives back how long the first run took as well.
@@ -132,46 +151,45 @@ fn simulate(args: &Args, loaded: &Loaded, seed: u64) -> Result<(Record, u64), Fa
     Ok((record, wall_ns))
 }
 
-/// Writes the results and prints what was found. What was found is worth printing even where it can
-/// not be written.
-fn report(
+/// The terminal output of a single run.
+fn text(
     args: &Args,
-    shelf: &Shelf,
-    record: &Record,
+    record: &mut Record,
     drawn: Option<&Drawn>,
     wall_ns: u64,
-) -> Result<(), Failure> {
-    let reproduce = args.scenario.reproduce(&record.head);
-    let results = results::put_run(shelf, record, drawn, Host::new(wall_ns, 1), &reproduce);
-    if args.json {
-        return say::out(&format!("{}\n", results?.json));
-    }
-    let mut text = print::summary(record, wall_ns);
-    if let Some(drawn) = drawn {
-        text += &print::drawn(drawn);
-    }
+    results: Option<&Results>,
+) -> String {
+    let mut text = drawn.map(print::drawn).unwrap_or_default();
+    let found = record.head.violations.clone();
     let is_same = |v: &Violation| v.kind != ViolationKind::Nondeterminism;
-    if args.twice && record.head.violations.iter().all(is_same) {
+    if args.twice && found.iter().all(is_same) {
         text += "twice         deterministic: all events and messages were identical\n";
     }
     let panic = exec::last_panic();
     let code = panic.as_ref().map(|panic| panic.place.as_str());
-    text += &print::violations(record, &record.head.violations, code);
-    if !record.head.violations.is_empty() {
-        text += &format!("\nreproduce:    {reproduce}\n");
-        if let Some(minimal) = results.as_ref().ok().and_then(|results| results.minimal.as_ref()) {
-            text += &format!("minimal:      {minimal}\n");
-        }
+    text += &match args.verbose {
+        true => print::violations(record, &found, code),
+        false => print::short_violations(record, &found, code),
+    };
+    text += &format!("\nreproduce:    {}\n", args.scenario.reproduce(&record.head));
+    let minimal = results.and_then(|results| results.minimal.as_ref());
+    if let Some(minimal) = minimal.filter(|_| !found.is_empty()) {
+        text += &format!("minimal:      {minimal}\n");
     }
-    if let Ok(results) = &results {
+    if !args.verbose {
+        let has_chain = !args.no_trace && found.iter().any(|one| one.kind == ViolationKind::Safety);
+        let chain = if has_chain { "the causal chain, " } else { "" };
+        text += &print::verbose_hint(&format!("{chain}all checks and message counts"));
+    }
+    if let Some(results) = results {
         text += &format!("report        {}\n", results::shown(&results.report));
         if drawn.is_some() {
             let file = results.report.with_file_name(results::DRAWN);
             text += &format!("scenario      {}\n", results::shown(&file));
         }
     }
-    say::out(&text)?;
-    results.map(|_| ())
+    let room = (!args.verbose).then(|| print::room(&[&text], 0));
+    print::summary(record, wall_ns, &args.scenario.overrides(), room) + &text
 }
 
 /// The exit code of a judgement.

@@ -149,6 +149,8 @@ fn run(
     if !rehearsal_experiments::determinism::is_repeatable(&record.head) {
         say::warn("this run is not repeatable, and may differ from others with the same seed");
     }
+    let folder = Path::new("results").join(super::results::folder_name(&loaded.name));
+    super::versions::warn_if_changed(&folder, &record.head, &scenario.reproduce(&record.head));
     Ok(record)
 }
 
@@ -184,6 +186,12 @@ fn read(
         ));
     }
     let stored = stored::read(&file).map_err(|flaw| flaw.into_failure(&file))?;
+    let (head, is_partial) = (&stored.record.head, stored.rows_left_out > 0);
+    if let Some(note) = super::versions::note(&head.version, &head.scenario)
+        && (is_partial || stored.record.trace.is_empty())
+    {
+        say::warn(&format!("a regenerated trace may differ from this run\n{note}"));
+    }
     if stored.record.trace.is_empty() {
         return Err(Failure::new(
             format!("no trace is stored in {}", shown(&folder)),

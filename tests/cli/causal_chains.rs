@@ -23,7 +23,7 @@ fault = [
 /// too, even when it is regenerated from the stored record.
 #[track_caller]
 fn assert_chain(place: &Place, args: &[&str], steps: &[&str], unrelated: &[&str]) {
-    let out = place.run(args).exits(1).out;
+    let out = place.run(&[args, &["--verbose"]].concat()).exits(1).out;
     let chain = out.split_once("causal chain:\n").expect(&out).1.split_once("\n\n").unwrap().0;
     let report = behind("report", &out);
     let page = place.read(report);

@@ -11,7 +11,7 @@ fn digest(text: &str) -> &str {
 #[test]
 fn a_failure_tells_what_when_where_and_how_to_see_it_again() {
     let place = Place::new();
-    let said = place.run(&["run", "ping.toml", "--seed", "3", "--bug", "stale-answer"]).exits(1);
+    let said = place.run_line("run ping.toml --seed 3 --bug stale-answer --verbose").exits(1);
     let (_, failure) = said.out.split_once("\nviolated: ").expect("what was violated");
     let lines: Vec<&str> = failure.lines().collect();
     assert_eq!(lines[0], "answers_match");
@@ -74,7 +74,7 @@ fn the_reproduce_line_holds_in_a_shell() {
 fn a_sweep_shows_the_first_failure_and_lines_for_the_others() {
     let place = Place::new();
     let args = ["sweep", "ping.toml", "--seeds", "4..8", "--bug", "stale-answer"];
-    let said = place.run(&[&args[..], &["--failures", "2"]].concat()).exits(1);
+    let said = place.run(&[&args[..], &["--failures", "2", "--verbose"]].concat()).exits(1);
     let (first, others) = said.out.split_once("\nseed 5:").unwrap();
     assert!(first.contains("causal chain:\n") && !others.contains("causal chain"), "{}", said.out);
     assert!(said.out.contains("\nseed 4: FAIL\n\nviolated: answers_match\n"), "{}", said.out);

@@ -87,7 +87,7 @@ fn an_experiment_that_measured_nothing_does_not_pass() {
 #[test]
 fn list_prints_the_same_items_as_json() {
     let place = Place::new();
-    let lists = "scenarios demos protocols properties bugs probes commands models formats checkers";
+    let lists = "scenarios demos exercises protocols properties bugs probes commands models formats checkers";
     for what in lists.split(' ') {
         let text = place.run(&["list", what]).exits(0).out;
         let json = place.run(&["list", what, "--json"]).exits(0).json();

@@ -77,7 +77,7 @@ fn every_leak_is_caught_by_a_sweep() {
         let set = format!("leaky.leak={leak}");
         let args = ["sweep", "leaks.toml", "--seeds", "0..3", "--jobs", "1", "--set", &set];
         let said = run(&place, &args).exits(1);
-        assert!(said.out.contains("\nseed 0: FAIL\n\nviolated: deterministic\n"), "{}", said.out);
+        assert!(said.out.contains("\nseed 0: FAIL\nviolated: deterministic\n"), "{}", said.out);
         assert_eq!(all_behind("first:", &said.out).len(), 1, "{leak}: {}", said.out);
         assert_eq!(all_behind("second:", &said.out).len(), 1, "{leak}: {}", said.out);
         assert!(said.out.contains(" --twice\n"), "{leak}: {}", said.out);

@@ -27,10 +27,13 @@ mod interrupts;
 mod leaks;
 mod matrix_ranges;
 mod mistakes;
+mod newcomer;
 mod node_launchers;
 #[cfg(unix)]
 mod node_solutions;
 mod nodes;
+#[cfg(unix)]
+mod open;
 #[cfg(unix)]
 mod outputs;
 #[cfg(unix)]
@@ -46,6 +49,7 @@ mod search;
 mod secrets;
 mod shards;
 mod shells;
+mod short_output;
 mod shrink;
 mod stored;
 mod stream_latency;
@@ -57,3 +61,4 @@ mod transactions;
 mod validate;
 mod variants;
 mod verbs;
+mod versions;

@@ -67,7 +67,7 @@ fn throughput_by_load_covers_the_active_period() {
 #[test]
 fn operation_measures_are_omitted_without_operations() {
     let place = with_job();
-    let out = place.run_line("sweep job.toml --seeds 0..2").exits(0).out;
+    let out = place.run_line("sweep job.toml --seeds 0..2 --verbose").exits(0).out;
     assert!(!out.contains("operation") && out.contains("seed of max"), "{out}");
     let compare = "compare job.toml --set-b network.latency=2ms --seeds 0..2";
     assert!(!place.run_line(compare).exits(0).out.contains("ok/s"));

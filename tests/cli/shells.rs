@@ -5,11 +5,10 @@ use crate::support::Place;
 /// Every subcommand, as the help lists them.
 fn subcommands(place: &Place) -> Vec<String> {
     let help = place.run(&["--help"]).exits(0).out;
-    let (_, list) = help.split_once("Commands:\n").expect("the help lists commands");
-    let lines = list.lines().take_while(|line| line.starts_with("  "));
-    let words = lines.filter(|line| !line.starts_with("   ")).map(|line| line.trim_start());
-    let names = words.map(|line| line.split(' ').next().unwrap().to_owned());
-    names.filter(|name| name != "help").collect()
+    let lines = help.lines().filter_map(|line| line.strip_prefix("  "));
+    let names =
+        lines.filter(|line| !line.starts_with('-')).filter_map(|line| line.split(' ').next());
+    names.map(str::to_owned).collect()
 }
 
 #[test]

@@ -183,7 +183,7 @@ fn an_interrupt_keeps_the_smallest_so_far() {
 fn a_sweep_makes_its_first_failures_smaller() {
     let place = Place::new();
     let sweep = |jobs: &str, more: &[&str]| {
-        let args = ["sweep", "ping.toml", "--seeds", "3..9", "--bug", "stale-answer"];
+        let args = ["sweep", "ping.toml", "--seeds", "3..9", "--bug", "stale-answer", "--verbose"];
         place.run(&[&args, &["--jobs", jobs][..], more].concat()).exits(1)
     };
     let one = sweep("1", &[]);

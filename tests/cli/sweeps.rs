@@ -46,7 +46,7 @@ fn everything_written_is_the_same_with_any_number_of_threads() {
         place.write("old/bug.toml", "");
         found(&place);
         let args = ["sweep", "bug.toml", "--seeds", HUNTED, "--jobs", jobs, "--junit", "j.xml"];
-        let text = place.run(&args).exits(1).same_everywhere();
+        let text = place.run(&[&args[..], &["--verbose"]].concat()).exits(1).same_everywhere();
         let json = place.run(&[&args[..], &["--json", "--resume"]].concat()).exits(1);
         let [file] = &place
             .tree("results")
@@ -117,9 +117,9 @@ fn probes_are_metrics_and_one_that_is_never_hit_stands_out() {
         "protocol = \"ping\"\nduration = \"5s\"\n[network]\nlatency = \"80ms..130ms\"\n\
          [workload]\nrate = \"20/s\"\n[[expect]]\nmetric.late_pong = { min = 1 }\n",
     );
-    let said = place.run(&["sweep", "late.toml", "--seeds", "0..4"]).exits(0);
+    let said = place.run(&["sweep", "late.toml", "--seeds", "0..4", "--verbose"]).exits(0);
     assert!(said.out.contains("\nprobes (1 of 1 hit)"), "{}", said.out);
-    let said = place.run(&["sweep", "ping.toml", "--seeds", "0..4"]).exits(0);
+    let said = place.run(&["sweep", "ping.toml", "--seeds", "0..4", "--verbose"]).exits(0);
     let line = said.out.lines().find(|line| line.starts_with("late_pong")).unwrap();
     assert!(line.trim_end().ends_with("never hit"), "{}", said.out);
 }

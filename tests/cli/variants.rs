@@ -168,7 +168,7 @@ fn the_worst_of_all_runs_is_the_exit_code() {
     let said = place.run(&[&unjudged[..], &["--seeds", "9"]].concat()).exits(3);
     assert!(said.out.starts_with("INCONCLUSIVE  "), "{}", said.out);
     assert!(said.out.contains(" --check-budget 1\n"), "{}", said.out);
-    let said = place.run(&["run", "grid.toml", "--seeds", "1..3"]).exits(1);
+    let said = place.run(&["run", "grid.toml", "--seeds", "1..3", "--verbose"]).exits(1);
     assert!(said.out.contains("FAIL  point 2: network.loss = 0.0, bug = stale-answer, seed 1"));
     assert!(said.out.contains("\n3 more runs did not pass\n"), "{}", said.out);
     assert!(said.out.contains("\n6 runs stopped at violations. Their measurements cover less"));
@@ -318,7 +318,8 @@ fn a_matrix_prints_the_key_figures_that_differ() {
 
 #[test]
 fn a_key_figure_that_was_not_evaluated_has_no_value_in_the_table() {
-    let out = Place::new().run_line("run disaster-recovery/backup-or-mirror").exits(0).out;
+    let out =
+        Place::new().run_line("run disaster-recovery/backup-or-mirror --verbose").exits(0).out;
     let rows = out.split_once("RTO, delete\n").expect(&out).1.lines();
     // Only the even points have a backup to restore.
     let is_blank: Vec<bool> = rows.take(4).map(|row| row.ends_with(" -")).collect();

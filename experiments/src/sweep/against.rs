@@ -36,6 +36,8 @@ pub struct Against {
     pub newly_failing: Vec<u64>,
     /// Seeds that failed, and now pass.
     pub newly_passing: Vec<u64>,
+    /// How many seeds are inconclusive in only one of the sweeps.
+    pub changed_inconclusive: u64,
     /// The medians, before and now; those that one side does not have are left out.
     pub medians: Vec<Median>,
 }
@@ -130,6 +132,8 @@ pub(super) fn compare(old: &Facts, new: &Facts) -> Against {
         at.and_then(|at| facts.digests.get(at)).cloned()
     };
     let differs = |seed: &u64| digest(old, *seed) != digest(new, *seed);
+    let was_unclear = set(&old.inconclusive_seeds);
+    let changed = was_unclear.symmetric_difference(&unclear).copied().filter(both);
     Against {
         version: old.version.clone(),
         seeds: old.seeds,
@@ -139,6 +143,7 @@ pub(super) fn compare(old: &Facts, new: &Facts) -> Against {
         behave_differently: seeds.clone().filter(differs).count() as u64,
         newly_failing,
         newly_passing: newly_passing.filter(both).collect(),
+        changed_inconclusive: changed.count() as u64,
         medians: medians(&old.measures, &new.measures, false)
             .into_iter()
             .chain(medians(&old.metrics, &new.metrics, true))

@@ -8,8 +8,21 @@ use rehearsal_sim::simulation::Digest;
 
 const BLOCK_BYTES: u64 = 1 << 16;
 
+/// An executable that runs seeds.
+#[derive(Clone, PartialEq, Eq)]
+pub(super) struct Build {
+    pub(super) version: String,
+    pub(super) id: String,
+}
+
+impl Build {
+    pub(super) fn current() -> Build {
+        Build { version: env!("CARGO_PKG_VERSION").to_owned(), id: id().to_owned() }
+    }
+}
+
 /// A hash of the executable's contents, so copies on different machines have the same id.
-pub(super) fn id() -> &'static str {
+fn id() -> &'static str {
     static ID: LazyLock<io::Result<String>> =
         LazyLock::new(|| hash(&mut File::open(std::env::current_exe()?)?));
     ID.as_deref().unwrap_or("unknown")

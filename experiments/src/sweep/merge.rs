@@ -9,26 +9,27 @@ use std::path::{Path, PathBuf};
 use rehearsal_scenarios::Loaded;
 use rehearsal_sim::record::Judgement;
 
+use super::build::Build;
 use super::campaign::repeats;
-use super::journal::{self, Owner, Place};
+use super::journal::{self, Place};
 use super::{Sweep, owner};
 use crate::error::Failure;
 use crate::runner::lock;
 use crate::text::{clean, shown, why};
 
 /// An index of the rows in the shards' journals, which it only reads.
-pub struct Merge {
+pub struct Merge<'a> {
     seeds: Range<u64>,
+    check_budget: u64,
     journals: Vec<PathBuf>,
     /// The build that wrote them, which may be an earlier one than this.
-    build: Option<String>,
-    points: Vec<Point>,
+    pub(super) build: Option<Build>,
+    points: Vec<Point<'a>>,
 }
 
 /// The rows of one matrix point, or of a scenario without a matrix.
-struct Point {
-    number: Option<u32>,
-    owner: Owner,
+struct Point<'a> {
+    loaded: &'a Loaded,
     /// For each seed, the index of a journal and the position in it.
     rows: BTreeMap<u64, (usize, Place)>,
 }
@@ -41,19 +42,10 @@ pub struct Coverage {
     pub failed: Vec<u64>,
 }
 
-impl Merge {
-    pub fn new(points: &[Loaded], seeds: Range<u64>, check_budget: u64) -> Merge {
-        let point = |loaded: &Loaded| Point {
-            number: loaded.point.as_ref().map(|point| point.number),
-            owner: owner(loaded, check_budget),
-            rows: BTreeMap::new(),
-        };
-        Merge {
-            seeds,
-            journals: Vec::new(),
-            build: None,
-            points: points.iter().map(point).collect(),
-        }
+impl<'a> Merge<'a> {
+    pub fn new(points: &'a [Loaded], seeds: Range<u64>, check_budget: u64) -> Merge<'a> {
+        let points = points.iter().map(|loaded| Point { loaded, rows: BTreeMap::new() }).collect();
+        Merge { seeds, check_budget, journals: Vec::new(), build: None, points }
     }
 
     /// Indexes the intact rows of a journal, and returns whether all of it was intact.
@@ -61,16 +53,22 @@ impl Merge {
         let read = File::open(path).and_then(|file| Ok((journal::scan(&file)?, file.metadata()?)));
         let (found, metadata) = read.map_err(|error| unreadable(path, &error))?;
         let Some(theirs) = found.owner else { return Ok(false) };
-        let ours = &self.points[0].owner;
-        let build = self.build.get_or_insert_with(|| theirs.build.clone());
-        if theirs.version != ours.version || theirs.build != *build {
-            let version = clean(&theirs.version);
+        let build = Build { version: theirs.version, id: theirs.build };
+        let first = self.build.get_or_insert_with(|| build.clone());
+        if build != *first {
             return Err(Failure::new(
-                format!("{} was written by another build (version {version})", shown(path)),
+                format!(
+                    "{} was written by another build (version {}) than {} (version {})",
+                    shown(path),
+                    clean(&build.version),
+                    shown(&self.journals[0]),
+                    clean(&first.version)
+                ),
                 "run every shard with copies of one executable",
             ));
         }
-        let Some(point) = self.points.iter_mut().find(|point| point.owner.key == theirs.key) else {
+        let key = |point: &Point<'_>| owner(point.loaded, self.check_budget, build.clone()).key;
+        let Some(point) = self.points.iter_mut().find(|point| key(point) == theirs.key) else {
             return Err(Failure::new(
                 format!("{} belongs to another sweep, of {}", shown(path), clean(&theirs.scenario)),
                 "its scenario or options differ from those of the shards; leave it out",
@@ -96,9 +94,10 @@ impl Merge {
         Ok(found.damaged == 0 && found.end == metadata.len())
     }
 
-    /// Whether the shards were run by another executable than this one.
-    pub fn is_of_another_build(&self) -> bool {
-        self.build.as_ref().is_some_and(|build| *build != self.points[0].owner.build)
+    /// The version of the executable that ran the shards, unless it is this executable.
+    pub fn foreign_version(&self) -> Option<&str> {
+        let foreign = self.build.as_ref().filter(|build| **build != Build::current());
+        foreign.map(|build| build.version.as_str())
     }
 
     /// The missing and failed seeds of each point. With `fail_fast`, nothing after the first failure
@@ -114,7 +113,8 @@ impl Merge {
             let starts = [self.seeds.start].into_iter().chain(present.clone().map(|seed| seed + 1));
             let gaps = starts.zip(present.chain([end])).map(|(start, end)| start..end);
             let missing = gaps.filter(|gap| !gap.is_empty()).collect();
-            all.push(Coverage { point: point.number, missing, failed });
+            let number = point.loaded.point.as_ref().map(|point| point.number);
+            all.push(Coverage { point: number, missing, failed });
             if stop.is_some() {
                 break;
             }
@@ -125,9 +125,9 @@ impl Merge {
 
 impl Sweep<'_> {
     /// Copies the shards' rows into the journal, unless it has them already.
-    pub fn import(&mut self, merge: &Merge) -> Result<(), Failure> {
-        let owner = owner(self.loaded, self.config.options.check_budget);
-        let points = merge.points.iter().filter(|point| point.owner == owner);
+    pub fn import(&mut self, merge: &Merge<'_>) -> Result<(), Failure> {
+        let points =
+            merge.points.iter().filter(|point| point.loaded.fingerprint == self.loaded.fingerprint);
         let mut journal = lock(&self.journal);
         // There may be more shards than file descriptors.
         let mut open: Option<(usize, File)> = None;

@@ -25,6 +25,7 @@ use rehearsal_sim::plan::Watch;
 use rehearsal_sim::record::{Head, Judgement, Record};
 use rehearsal_sim::simulation::Digest;
 
+use self::build::Build;
 use self::campaign::repeats;
 use self::journal::{Owner, Place};
 use crate::error::Failure;
@@ -69,6 +70,7 @@ pub struct Recovered {
 pub struct Sweep<'a> {
     loaded: &'a Loaded,
     config: Config,
+    owner: Owner,
     /// The first seed of the whole sweep, even in a shard.
     first_seed: u64,
     started: Instant,
@@ -81,13 +83,16 @@ pub struct Sweep<'a> {
 }
 
 impl<'a> Sweep<'a> {
-    /// Opens the journal in a subfolder of `parent`.
+    /// Opens the journal in a subfolder of `parent`. The journal of a merge belongs to the build that
+    /// ran the shards, so no other build can add rows to it.
     pub fn open(
         loaded: &'a Loaded,
         mut config: Config,
         parent: &Path,
+        merge: Option<&Merge<'_>>,
     ) -> Result<(Sweep<'a>, Recovered), Failure> {
-        let owner = owner(loaded, config.options.check_budget);
+        let build = merge.and_then(|merge| merge.build.clone()).unwrap_or_else(Build::current);
+        let owner = owner(loaded, config.options.check_budget, build);
         let first_seed = config.seeds.start;
         let mut name = format!("sweep-{}", &owner.key[..SHORT]);
         if let Some(shard) = config.shard {
@@ -110,7 +115,10 @@ impl<'a> Sweep<'a> {
         let recovered =
             Recovered { seeds: seeds as u64, is_kept: found.is_kept, damaged_lines: found.damaged };
         let journal = Arc::new(Mutex::new(journal));
-        Ok((Sweep { loaded, config, first_seed, started, places, folder, journal }, recovered))
+        Ok((
+            Sweep { loaded, config, owner, first_seed, started, places, folder, journal },
+            recovered,
+        ))
     }
 
     /// Runs the missing seeds and summarizes all of them, in comparison with `old` if given.
@@ -150,7 +158,7 @@ impl<'a> Sweep<'a> {
         let facts = Facts {
             scenario: loaded.plan.scenario.clone(),
             protocol: loaded.entry.name.to_owned(),
-            version: env!("CARGO_PKG_VERSION").to_owned(),
+            version: self.owner.version.clone(),
             fingerprint: loaded.fingerprint.clone(),
             seeds: [first, end],
             asked: (end != config.seeds.end).then_some([first, config.seeds.end]),
@@ -215,17 +223,11 @@ impl<'a> Sweep<'a> {
 }
 
 /// Identifies everything except the seeds that determines the results.
-fn owner(loaded: &Loaded, check_budget: u64) -> Owner {
-    let version = env!("CARGO_PKG_VERSION");
+fn owner(loaded: &Loaded, check_budget: u64, Build { version, id }: Build) -> Owner {
     let mut digest = Digest::default();
-    for text in [version, loaded.entry.name, &loaded.fingerprint] {
+    for text in [&version, loaded.entry.name, &loaded.fingerprint] {
         digest.text(text);
     }
     digest.word(check_budget);
-    Owner {
-        key: digest.to_string(),
-        scenario: loaded.plan.scenario.clone(),
-        version: version.to_owned(),
-        build: build::id().to_owned(),
-    }
+    Owner { key: digest.to_string(), scenario: loaded.plan.scenario.clone(), version, build: id }
 }

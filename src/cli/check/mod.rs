@@ -62,9 +62,14 @@ pub(crate) struct Args {
     /// Write an HTML report with a timeline of the violation
     #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
     html: Option<PathBuf>,
+    #[command(flatten)]
+    open: super::open::Open,
 }
 
 pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
+    if args.open.is_requested && args.html.is_none() {
+        return Err(Failure::new("--open needs a report to open", "add --html FILE"));
+    }
     let files = files::expand(&args.files)?;
     if let Some(page) = &args.html {
         probe_file(page, &files.iter().map(PathBuf::as_path).collect::<Vec<_>>())?;
@@ -106,6 +111,9 @@ fn one(args: &Args, file: &Path, question: &Question) -> Result<Exit, Failure> {
             text += &format!("picture       {}\n", shown(page));
         }
         say::out(&text)?;
+    }
+    if let Some(page) = &args.html {
+        args.open.page(page);
     }
     Ok(checked.exit())
 }

@@ -40,6 +40,8 @@ pub(crate) struct Args {
     /// Number of threads; does not affect the pages [default: all cores]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024))]
     jobs: Option<u16>,
+    #[command(flatten)]
+    open: super::open::Open,
 }
 
 pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
@@ -54,6 +56,7 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     drop(last_words);
     work.write_index()?;
     say::out(&summary(&work))?;
+    args.open.page(&work.folder.index());
     Ok(exit(&work))
 }
 

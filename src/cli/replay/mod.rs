@@ -45,7 +45,7 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
         return Err(Failure::new("this run has no events", "increase `duration`"));
     };
     let by_hand = std::io::stdin().is_terminal();
-    say::out(&head(&record, &player, by_hand))?;
+    say::out(&head(&record, &args.scenario.overrides(), &player, by_hand))?;
     if let Some(until) = &args.until {
         say::out(&player.until(until)?)?;
     }
@@ -87,11 +87,11 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
 }
 
 /// What the run is, and the names of the columns.
-fn head(record: &Record, player: &Player<'_>, by_hand: bool) -> String {
+fn head(record: &Record, overrides: &str, player: &Player<'_>, by_hand: bool) -> String {
     let head = &record.head;
     let help = if by_hand { "`help` lists the commands; an empty line is `step`\n" } else { "" };
     format!(
-        "{}  {BOLD}{}{PLAIN}\n{DIM}{} · seed {} · digest {}{PLAIN}\n{help}\n{}\n",
+        "{}  {BOLD}{}{PLAIN}{overrides}\n{DIM}{} · seed {} · digest {}{PLAIN}\n{help}\n{}\n",
         print::badge(head.verdict),
         say::clean(&head.title),
         say::clean(&head.scenario),

@@ -4,6 +4,7 @@ use rehearsal_reports::Side;
 use rehearsal_sim::plan::Watch;
 use rehearsal_sim::record::Record;
 
+use crate::cli::open::Open;
 use crate::cli::results::{Shelf, shown};
 use crate::cli::variants::Candidate;
 use crate::cli::{Exit, Failure, exec, print, say};
@@ -13,6 +14,7 @@ pub(crate) fn write(
     shelf: &Shelf,
     candidates: &[Candidate; 2],
     seed: Option<u64>,
+    open: Open,
 ) -> Result<Exit, Failure> {
     let run = |candidate: &Candidate| -> Result<Record, Failure> {
         let loaded = &candidate.loaded;
@@ -40,5 +42,6 @@ pub(crate) fn write(
         side(b, &of_b),
         shown(&file)
     ))?;
+    open.page(&file);
     Ok(Exit::Held)
 }

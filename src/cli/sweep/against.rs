@@ -2,17 +2,31 @@
 
 use std::fmt::{self, Write as _};
 
-use rehearsal_experiments::sweep::{Against, Median};
+use rehearsal_experiments::sweep::{Median, Summary};
 use rehearsal_experiments::table::{Column, line};
 
 use super::table::{self, NUMBER};
 use crate::cli::print::{self, BOLD, DIM, GREEN, PLAIN, RED};
-use crate::cli::say;
+use crate::cli::{say, versions};
 
 /// Maximum number of seeds in a list.
 const NAMED: usize = 12;
 
-pub(super) fn text(out: &mut String, against: &Against) -> fmt::Result {
+/// Points to the corrected results if the sweep differs from one that another version stored.
+pub(super) fn version_note(summary: &Summary) -> Option<String> {
+    let against = summary.against.as_ref().filter(|old| old.version != summary.facts.version)?;
+    let differs = against.behave_differently > 0
+        || !(against.newly_failing.is_empty() && against.newly_passing.is_empty())
+        || against.changed_inconclusive > 0
+        || (against.same_seeds && against.medians.iter().any(|median| median.difference != 0));
+    // A merge of older shards has their version, and the baseline may then be ours.
+    let note = |version| versions::note(version, &summary.facts.scenario);
+    note(&against.version).or_else(|| note(&summary.facts.version)).filter(|_| differs)
+}
+
+/// The comparison, if there is one. With `limit`, only that many of the medians that changed are listed.
+pub(super) fn text(out: &mut String, summary: &Summary, limit: Option<usize>) -> fmt::Result {
+    let Some(against) = &summary.against else { return Ok(()) };
     let [first, end] = against.seeds;
     let version = say::clean(&against.version);
     writeln!(out, "\n{BOLD}against{PLAIN} seeds {first}..{end} of version {version}")?;
@@ -27,13 +41,25 @@ pub(super) fn text(out: &mut String, against: &Against) -> fmt::Result {
     writeln!(out, "  {differ}")?;
     list(out, RED, "newly failing", &against.newly_failing)?;
     list(out, GREEN, "newly passing", &against.newly_passing)?;
+    if against.changed_inconclusive > 0 {
+        let seeds = print::counted(against.changed_inconclusive, "seed");
+        writeln!(out, "  newly or no longer inconclusive: {seeds}")?;
+    }
+    if let Some(note) = version_note(summary) {
+        writeln!(out, "{note}")?;
+    }
+    let medians = against.medians.iter().filter(|one| limit.is_none() || one.difference != 0);
+    let medians: Vec<&Median> = medians.take(limit.unwrap_or(usize::MAX)).collect();
+    if medians.is_empty() {
+        return Ok(());
+    }
     if !against.same_seeds {
         writeln!(out, "  the seed ranges differ; each median covers all seeds of its sweep")?;
     }
-    let names = against.medians.iter().map(|median| median.name.as_str());
+    let names = medians.iter().map(|median| median.name.as_str());
     let columns = [Column::left(0, table::name_width(names)), NUMBER, NUMBER, Column::right(1, 12)];
     writeln!(out, "{}", line(&columns, &["medians", "before", "now", "difference"]))?;
-    for median in &against.medians {
+    for median in medians {
         let name = table::name(&median.name);
         let [old, new] = [median.old, median.new].map(|value| table::value(value, median.unit));
         let difference = difference(median);
@@ -47,11 +73,17 @@ fn list(out: &mut String, colour: &str, what: &str, seeds: &[u64]) -> fmt::Resul
     if seeds.is_empty() {
         return writeln!(out, "  {what}: none");
     }
+    let count = print::counted(seeds.len() as u64, "seed");
+    writeln!(out, "  {colour}{what}{PLAIN}: {count}: {}", seed_list(seeds))
+}
+
+/// The first seeds, and the number of the others.
+pub(super) fn seed_list(seeds: &[u64]) -> String {
     let named: Vec<String> = seeds.iter().take(NAMED).map(u64::to_string).collect();
-    let more = seeds.len().saturating_sub(NAMED);
-    let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-    let seeds = print::counted(seeds.len() as u64, "seed");
-    writeln!(out, "  {colour}{what}{PLAIN}: {seeds}: {}{more}", named.join(", "))
+    match seeds.len().saturating_sub(NAMED) {
+        0 => named.join(", "),
+        more => format!("{} and {more} more", named.join(", ")),
+    }
 }
 
 fn difference(median: &Median) -> String {

@@ -1,7 +1,6 @@
 //! Sweeps each point of a matrix, and writes an overview of the points.
 
 use rehearsal_experiments::sweep::Summary;
-use rehearsal_experiments::table::table;
 use rehearsal_experiments::violations::reasons;
 use rehearsal_reports::sweep::MatrixSweep;
 use rehearsal_scenarios::{Point, Variants};
@@ -9,13 +8,13 @@ use rehearsal_sim::record::Judgement;
 use rehearsal_sim::simulation::Digest;
 use serde::Serialize;
 
-use super::{Job, execute, junit};
-use crate::cli::print::{self, BOLD, PLAIN};
+use super::{Args, Job, execute, junit};
+use crate::cli::print::{self, BOLD, DIM, PLAIN};
 use crate::cli::results::{PAGE, Shelf};
-use crate::cli::variants::Page;
 use crate::cli::variants::matrix::{
     OutputAxis, OutputPoint, drawn_theory, shown_axis, value_indexes,
 };
+use crate::cli::variants::{Page, points_table};
 use crate::cli::{Exit, Failure, run, say};
 
 /// The object that `--json` prints and `matrix.json` holds.
@@ -39,7 +38,7 @@ pub(super) fn main(job: &Job<'_>) -> Result<Exit, Failure> {
             "select one with --point N",
         ));
     }
-    let Variants { title, axes, points, theory, .. } = variants;
+    let Variants { title, axes, points, theory, remarks } = variants;
     let shelf = Shelf::below(&args.output.out, &points[0].name)?;
     let mut overview = MatrixSweep::new(
         title.clone(),
@@ -69,7 +68,7 @@ pub(super) fn main(job: &Job<'_>) -> Result<Exit, Failure> {
     let output = Output {
         scenario: &points[0].plan.scenario,
         title,
-        version: env!("CARGO_PKG_VERSION"),
+        version: &summaries[0].1.facts.version,
         seeds: [seeds.start, seeds.end],
         verdict: worst.unwrap_or(Judgement::Pass),
         axes: axes.iter().map(OutputAxis::of).collect(),
@@ -79,17 +78,27 @@ pub(super) fn main(job: &Job<'_>) -> Result<Exit, Failure> {
         html: overview.page(),
         plots: overview.plots(),
         json: serde_json::to_string(&output).expect("a summary is plain data"),
-        text: (!args.output.json).then(|| text(&output, &summaries, points.len())),
+        text: (!args.output.json).then(|| text(args, &output, &summaries, points.len())),
     };
     let junit = junit::save(args.output.junit.as_deref(), "sweep", &suites);
-    page.publish(&shelf, "matrix", &key.to_string()[..8], &args.output.export).and(junit)?;
+    let page =
+        page.publish(&shelf, "matrix", &key.to_string()[..8], &args.output.export, &[remarks])?;
+    junit?;
+    args.output.open.page(&page);
     Ok(run::exit(output.verdict))
 }
 
-fn text(output: &Output<'_>, summaries: &[(&Point, Summary)], planned: usize) -> String {
+fn text(
+    args: &Args,
+    output: &Output<'_>,
+    summaries: &[(&Point, Summary)],
+    planned: usize,
+) -> String {
     let mut rows =
         vec![["point", "settings", "passed", "failed", "inconclusive"].map(String::from).to_vec()];
     let (mut counts, mut details) = ([0; 3], String::new());
+    let (mut digest, mut described) = (Digest::default(), 0);
+    let limit = if args.output.verbose || args.output.failures.is_some() { usize::MAX } else { 1 };
     let mut totals = rehearsal_experiments::evidence::Totals::default();
     for (point, summary) in summaries {
         let own = [summary.passed, summary.failed, summary.inconclusive];
@@ -97,29 +106,44 @@ fn text(output: &Output<'_>, summaries: &[(&Point, Summary)], planned: usize) ->
         rows.push(name.into_iter().chain(own.map(print::grouped)).collect());
         counts = [0, 1, 2].map(|at| counts[at] + own[at]);
         totals.add(&summary.evidence);
-        details += &problems(point.number, summary);
+        digest.text(&summary.digest);
+        details += &problems(point.number, summary, described < limit);
+        described += usize::from(!summary.failures.is_empty());
     }
     let [passed, failed, inconclusive] = counts.map(print::grouped);
-    format!(
-        "{}  {BOLD}{}{PLAIN}\n{} of {planned} points · seeds {}..{} · {passed} passed, {failed} failed, \
-         {inconclusive} inconclusive\n{}\n{}{details}",
+    let top = format!(
+        "{}  {BOLD}{}{PLAIN}{}\n{} of {planned} points · seeds {}..{} · {passed} passed, {failed} failed, \
+         {inconclusive} inconclusive\n{DIM}digest over all points {digest}{PLAIN}\n{}\n",
         print::badge(output.verdict),
         say::clean(output.title),
+        args.scenario.overrides(),
         summaries.len(),
         output.seeds[0],
         output.seeds[1],
         print::warnings(&totals, summaries.iter().map(|(_, one)| one.facts.digests.len()).sum()),
-        table(&[false, true, false, false, false], &rows),
-    )
+    );
+    details.push('\n');
+    if described == 0 {
+        details += &format!("reproduce:    {}\n", args.scenario.again("sweep", &args.own_seeds()));
+    }
+    // The hint and the path of the report follow.
+    let room = (!args.output.verbose).then(|| print::room(&[&top, &details], 2));
+    let passed: Vec<_> =
+        summaries.iter().map(|(_, one)| one.verdict() == Judgement::Pass).collect();
+    let table = points_table(&[false, true, false, false, false], rows, &passed, room);
+    if described > limit || room.is_some_and(|room| summaries.len() >= room) {
+        details += &print::verbose_hint("all points and their failures");
+    }
+    top + &table + &details
 }
 
-/// The missed coverage targets of a point, and its first run that did not pass.
-fn problems(point: u32, summary: &Summary) -> String {
+/// The missed coverage targets of a point, and its first run that did not pass if `describes` is set.
+fn problems(point: u32, summary: &Summary, describes: bool) -> String {
     let mut text = String::new();
     if !summary.unreached.is_empty() {
         text += &format!("\npoint {point} did not reach: {}\n", summary.unreached.join(", "));
     }
-    if let Some(run) = summary.failures.first() {
+    if let Some(run) = summary.failures.first().filter(|_| describes) {
         let (badge, seed) = (print::badge(run.head.verdict), run.head.seed);
         let reason = print::lines(&reasons(&run.head).next().unwrap_or_default()).join("\n  ");
         text += &format!("\n{badge}  point {point}, seed {seed}\n  {reason}\n");

@@ -13,7 +13,7 @@ use serde_json::json;
 use super::manifest::{self, Manifest};
 use super::{Job, Output};
 use crate::cli::results::shown;
-use crate::cli::{Exit, Failure, print, say};
+use crate::cli::{Exit, Failure, print, say, versions};
 
 /// Arguments of `merge`.
 #[derive(clap::Args, Debug)]
@@ -49,12 +49,18 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
             say::warn(&format!("skipping damaged or incomplete lines of {}", shown(&journal)));
         }
     }
-    if merge.is_of_another_build() {
-        say::warn("another build ran these shards; their results are merged as stored");
+    if let Some(version) = merge.foreign_version() {
+        let note = versions::note(version, &sweep.scenario.source);
+        let note = note.map(|note| format!("\n{note}")).unwrap_or_default();
+        say::warn(&format!(
+            "another build ran these shards; their results are merged as stored, and a rerun may \
+             differ{note}"
+        ));
     }
     let coverage = merge.coverage(sweep.fail_fast);
     if coverage.iter().any(|point| !point.missing.is_empty()) {
         say::out(&incomplete(&sweep, manifest.shard, &coverage))?;
+        sweep.output.open.warn_unused("an incomplete sweep has no report");
         return Ok(Exit::Inconclusive);
     }
     super::run_job(&Job { catalog, args: &sweep, variants: &variants, merge: Some(&merge) })

@@ -6,6 +6,7 @@ mod manifest;
 mod matrix;
 pub(super) mod merge;
 mod page;
+mod short;
 mod table;
 
 use std::ops::Range;
@@ -24,6 +25,7 @@ use rehearsal_sim::record::Judgement;
 
 use self::manifest::Manifest;
 use super::export::Export;
+use super::open::Open;
 use super::overwrite::{self, Kind};
 use super::results::{self, PAGE, Shelf};
 use super::{Exit, Failure, bin, exec, idle, interrupt, options, print, run, say, shrink, stored};
@@ -77,7 +79,12 @@ struct Output {
     /// Print one JSON object instead of text
     #[arg(long)]
     json: bool,
-    /// Maximum number of failing seeds to describe [default: 5]
+    /// Print every measure, metric, check and probe, and the causal chain of the first failure
+    #[arg(long, short)]
+    verbose: bool,
+    #[command(flatten)]
+    open: Open,
+    /// Maximum number of failing seeds to describe [default: 1, or 5 with --verbose or --json]
     #[arg(long, value_name = "N")]
     failures: Option<usize>,
     /// Do not shrink the first failures to minimal scenarios
@@ -95,7 +102,7 @@ struct Job<'a> {
     catalog: &'a [Entry],
     args: &'a Args,
     variants: &'a Variants,
-    merge: Option<&'a Merge>,
+    merge: Option<&'a Merge<'a>>,
 }
 
 pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
@@ -126,11 +133,20 @@ fn run_job(job: &Job<'_>) -> Result<Exit, Failure> {
     let written = junit::save(args.output.junit.as_deref(), "sweep", &[suite])
         .and_then(|()| finished.store());
     // Print the results even if they could not be stored.
-    say::out(&if args.output.json { finished.json() } else { finished.text(written.is_ok())? })?;
+    say::out(&match args.output.json {
+        true => options::with_load_warnings(&finished.json(), &[&variants.remarks]),
+        false => finished.text(args, written.is_ok())?,
+    })?;
+    if args.output.json
+        && let Some(note) = against::version_note(&finished.summary)
+    {
+        say::warn(&format!("the results differ from those of --against\n{note}"));
+    }
     written?;
     if args.output.export.is_requested() {
         args.output.export.write(&finished.report.plots(), args.output.json)?;
     }
+    args.output.open.page(&finished.sweep.folder.join(PAGE));
     Ok(run::exit(finished.summary.verdict()))
 }
 
@@ -147,6 +163,7 @@ fn empty_shard(job: &Job<'_>, shard: Shard) -> Result<Exit, Failure> {
         "inconclusive": 0,
         "digests": [],
     });
+    args.output.open.warn_unused("an empty shard has no report");
     let text = format!("shard {shard} of seeds {:?} is empty\n", args.seeds);
     say::out(&if args.output.json { format!("{object}\n") } else { text })?;
     Ok(Exit::Held)
@@ -178,13 +195,30 @@ impl Finished<'_> {
         results::put_file(&folder.join(stored::PLOTS), stored::encode_plots(&self.report.plots()))
     }
 
-    fn text(&self, is_stored: bool) -> Result<String, Failure> {
-        let first = self.sweep.trace_first(&self.summary)?;
+    fn text(&self, args: &Args, is_stored: bool) -> Result<String, Failure> {
+        let mut first = self.sweep.trace_first(&self.summary)?;
         let code = exec::last_panic().map(|panic| panic.place);
-        let text = table::text(&self.summary, self.is_idle, first.as_ref(), code.as_deref());
-        let mut text = text.expect("writing to a String cannot fail");
+        let (summary, code, overrides) =
+            (&self.summary, code.as_deref(), args.scenario.overrides());
+        let mut text = String::new();
+        let written =
+            table::head(&mut text, summary, &overrides).and_then(|()| match args.output.verbose {
+                true => table::details(&mut text, summary, self.is_idle, first.as_ref(), code),
+                false => {
+                    short::details(&mut text, self, args.output.failures, first.as_mut(), code)
+                }
+            });
+        written.expect("writing to a String cannot fail");
+        text.push('\n');
+        if summary.failures.is_empty() {
+            text += &format!("reproduce:    {}\n", self.report.command);
+        }
+        if !args.output.verbose {
+            let failures = if first.is_some() { "the causal chain, more failures, " } else { "" };
+            text += &print::verbose_hint(&format!("{failures}all metrics, checks and probes"));
+        }
         if is_stored {
-            text += &format!("\nreport        {}\n", results::shown(&self.sweep.folder.join(PAGE)));
+            text += &format!("report        {}\n", results::shown(&self.sweep.folder.join(PAGE)));
             text += &format!("results       {}\n", results::shown(&self.file));
         }
         Ok(text + &took(&self.summary.host, lock(&self.sweep.journal).kept, self.known))
@@ -209,7 +243,7 @@ fn open<'a>(
         failures: args.output.failures.unwrap_or(5),
         options: options::runner(args.jobs, args.scenario.check_budget),
     };
-    let (sweep, recovered) = Sweep::open(loaded, config, shelf.folder())?;
+    let (sweep, recovered) = Sweep::open(loaded, config, shelf.folder(), job.merge)?;
     Manifest::write(args, job.variants, &sweep.folder)?;
     Ok((sweep, recovered))
 }
@@ -356,6 +390,8 @@ fn command_line(args: &Args) -> String {
         (args.fail_fast, "--fail-fast"),
         (args.output.no_shrink, "--no-shrink"),
         (args.output.json, "--json"),
+        (args.output.verbose, "--verbose"),
+        (args.output.open.is_requested, "--open"),
         (true, "--resume"),
     ];
     words.extend(flags.iter().filter(|(is_on, _)| *is_on).map(|(_, flag)| (*flag).to_owned()));

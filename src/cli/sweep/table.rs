@@ -17,61 +17,66 @@ const NAMES: (usize, usize) = (20, 40);
 pub(super) const NUMBER: Column = Column::right(1, 11);
 const SEED: Column = Column::left(2, 0);
 
-/// All of it but the last lines, which depend on the machine. `first` is the first run that
-/// something is to be told of, with its trace; `code` where it panicked.
-pub(super) fn text(
+/// Everything that `--verbose` prints below the verdicts. `first` is the first described run, with its
+/// trace, and `code` the location of its panic.
+pub(super) fn details(
+    out: &mut String,
     summary: &Summary,
     is_idle: bool,
     first: Option<&Record>,
     code: Option<&str>,
-) -> Result<String, fmt::Error> {
-    let mut out = String::new();
-    head(&mut out, summary)?;
+) -> fmt::Result {
     let facts = &summary.facts;
     let all = facts.measures.iter().chain(&facts.metrics).map(|band| band.name.as_str());
     let width = name_width(all.chain(summary.probes.iter().map(|hits| hits.name.as_str())));
     let (latencies, others) = facts.measures.split_at(LATENCIES.min(facts.measures.len()));
     if others.iter().any(|band| band.name == "operations_called" && band.most > 0) {
-        bands(&mut out, "latency per run", latencies, width)?;
-        pooled(&mut out, summary)?;
-        bands(&mut out, "other measures", others, width)?;
+        bands(out, "latency per run", latencies, width)?;
+        pooled(out, summary)?;
+        bands(out, "other measures", others, width)?;
     } else {
         let mut others = others.to_vec();
         others.retain(|band| {
             !band.name.starts_with("operations_")
                 && !["throughput", "unavailable_ns"].contains(&&*band.name)
         });
-        bands(&mut out, "measures", &others, width)?;
+        bands(out, "measures", &others, width)?;
     }
     if !facts.metrics.is_empty() {
-        bands(&mut out, "metrics", &facts.metrics, width)?;
+        bands(out, "metrics", &facts.metrics, width)?;
     }
-    evidence(&mut out, summary)?;
-    probes(&mut out, summary, width)?;
-    if !summary.unreached.is_empty() {
-        let names = summary.unreached.join(", ");
-        writeln!(out, "\n{RED}not reached{PLAIN}  {names}: no seed exercised these cases")?;
-    }
-    if let Some(found) = &summary.against {
-        against::text(&mut out, found)?;
-    }
+    evidence(out, summary)?;
+    probes(out, summary, width)?;
+    unreached(out, summary)?;
+    against::text(out, summary, None)?;
     for failure in &summary.failures {
         let traced = first.filter(|record| record.head.seed == failure.head.seed);
-        describe(&mut out, failure, traced, code)?;
+        let violations =
+            traced.map(|record| print::violations(record, &failure.head.violations, code));
+        describe(out, failure, violations.as_deref())?;
     }
     let shown = summary.failures.len() as u64;
     let all = summary.failed + summary.inconclusive - summary.unexercised_seeds.len() as u64;
     if shown < all && !is_idle {
         writeln!(out, "\n{} more; raise --failures to see them", print::grouped(all - shown))?;
     }
-    Ok(out)
+    Ok(())
 }
 
-fn head(out: &mut String, summary: &Summary) -> fmt::Result {
+/// The coverage targets that no seed reached.
+pub(super) fn unreached(out: &mut String, summary: &Summary) -> fmt::Result {
+    match summary.unreached.join(", ").as_str() {
+        "" => Ok(()),
+        names => writeln!(out, "\n{RED}not reached{PLAIN}  {names}: no seed exercised these cases"),
+    }
+}
+
+/// The verdict, the digest, the warnings and the number of seeds with each verdict.
+pub(super) fn head(out: &mut String, summary: &Summary, overrides: &str) -> fmt::Result {
     let facts = &summary.facts;
     let [from, to] = facts.seeds;
     let (badge, scenario) = (print::badge(summary.verdict()), say::clean(&facts.scenario));
-    writeln!(out, "{badge}  {BOLD}{scenario}{PLAIN}, seeds {from}..{to}")?;
+    writeln!(out, "{badge}  {BOLD}{scenario}{PLAIN}, seeds {from}..{to}{overrides}")?;
     writeln!(
         out,
         "{DIM}{} run twice and compared, one in {REPEAT} · digest over all seeds {}{PLAIN}",
@@ -84,7 +89,7 @@ fn head(out: &mut String, summary: &Summary) -> fmt::Result {
     }
     writeln!(
         out,
-        "\n{} passed ({} stalled without a quorum), {} failed, {} inconclusive",
+        "{} passed ({} stalled without a quorum), {} failed, {} inconclusive",
         print::grouped(summary.passed),
         print::grouped(summary.legally_stuck),
         print::grouped(summary.failed),
@@ -118,7 +123,7 @@ fn evidence(out: &mut String, summary: &Summary) -> fmt::Result {
 }
 
 /// A table with a line for each band.
-fn bands(out: &mut String, title: &str, bands: &[Band], width: usize) -> fmt::Result {
+pub(super) fn bands(out: &mut String, title: &str, bands: &[Band], width: usize) -> fmt::Result {
     let columns = |style| {
         [Column::left(0, width).styled(style), NUMBER, NUMBER, NUMBER, NUMBER, NUMBER, SEED]
     };
@@ -241,17 +246,16 @@ pub(super) fn value(value: i64, unit: Unit) -> String {
     format!("{sign}{text}")
 }
 
-/// A run that did not pass, with its causal chain where it was traced.
-fn describe(
+/// A run that did not pass. `violations` replaces the default of one line for each violation.
+pub(super) fn describe(
     out: &mut String,
     failure: &Outcome,
-    traced: Option<&Record>,
-    code: Option<&str>,
+    violations: Option<&str>,
 ) -> fmt::Result {
     let head = &failure.head;
     writeln!(out, "\nseed {}: {}", head.seed, print::badge(head.verdict))?;
-    if let Some(record) = traced {
-        out.push_str(&print::violations(record, &head.violations, code));
+    if let Some(violations) = violations {
+        out.push_str(violations);
     } else {
         for violation in &head.violations {
             let at = SimTime(violation.at_ns);
@@ -259,9 +263,11 @@ fn describe(
             writeln!(out, "  {} at {at}: {message}", violation.property)?;
         }
     }
-    for measured in head.expectations.iter().filter(|measured| measured.holds.is_none()) {
-        let found = say::clean(&measured.measured);
-        writeln!(out, "  {}: {found}", say::clean(&measured.expect))?;
+    // A violation that ends a run leaves many expectations inconclusive for the same reason.
+    let open: Vec<_> = head.expectations.iter().filter(|one| one.holds.is_none()).collect();
+    for same in open.chunk_by(|a, b| a.measured == b.measured) {
+        let names: Vec<&str> = same.iter().map(|one| one.expect.as_str()).collect();
+        writeln!(out, "  {}: {}", say::clean(&names.join(", ")), say::clean(&same[0].measured))?;
     }
     writeln!(out, "  reproduce: {}", failure.reproduce)?;
     match &failure.minimal {

@@ -16,9 +16,11 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{
-    Candidate, Page, Told, cut_short, exit, failures, idle_warning, key, run_all, shown, verdict,
+    Candidate, Page, Told, cut_short, exit, failures, idle_warning, key, points_table, run_all,
+    shown, verdict,
 };
 use crate::cli::export::Export;
+use crate::cli::open::Open;
 use crate::cli::print::{self, BOLD, DIM, PLAIN};
 use crate::cli::results::Shelf;
 use crate::cli::{Exit, Failure, options, say};
@@ -28,6 +30,8 @@ const SEEDS: u64 = 10;
 /// The measures of the table.
 const SHOWN: [&str; 7] =
     ["ok_per_s", "p50_ns", "p99_ns", "p999_ns", "unavailable_ns", "failed", "unknown"];
+/// The measures that remain if the key figures share their table.
+const ESSENTIAL: [&str; 2] = ["ok_per_s", "p99_ns"];
 /// Runs that did not pass and are told of.
 const MOST_FAILURES: usize = 5;
 /// Settings are cut at so many letters.
@@ -85,15 +89,23 @@ impl<'a, T> OutputPoint<'a, T> {
 }
 
 /// Runs every point, writes the page, and prints what was found.
-pub(crate) fn run(asked: &Asked<'_>, variants: Variants, export: &Export) -> Result<Exit, Failure> {
+pub(crate) fn run(
+    asked: &Asked<'_>,
+    variants: Variants,
+    export: &Export,
+    verbose: bool,
+    open: Open,
+) -> Result<Exit, Failure> {
     let shelf = Shelf::below(asked.out, &variants.points[0].name)?;
+    let remarks = variants.remarks.clone();
     let compared = compare(asked, variants)?;
     let Compared { comparison, candidates, seeds, .. } = &compared;
     let key = key(candidates, &comparison.variants, seeds);
     let exit = exit(&comparison.variants);
-    let text = (!asked.json).then(|| text(comparison));
+    let text = (!asked.json).then(|| text(comparison, &asked.scenario.overrides(), &key, verbose));
     let json = output(&compared);
-    Page::of(compared.comparison, json, text).publish(&shelf, "matrix", &key, export)?;
+    let page = Page::of(compared.comparison, json, text);
+    open.page(&page.publish(&shelf, "matrix", &key, export, &[&remarks])?);
     Ok(exit)
 }
 
@@ -191,22 +203,52 @@ fn output(compared: &Compared) -> String {
     serde_json::to_string(&output).expect("it is plain data")
 }
 
-fn text(comparison: &Comparison) -> String {
+fn text(comparison: &Comparison, overrides: &str, digest: &str, verbose: bool) -> String {
     let variants = &comparison.variants;
     let [first, end] = comparison.seeds;
     let (badge, title) = (print::badge(verdict(variants)), say::clean(&comparison.title));
-    let mut text = format!("{badge}  {BOLD}{title}{PLAIN}\n");
+    let mut top = format!("{badge}  {BOLD}{title}{PLAIN}{overrides}\n");
     let runs: usize = variants.iter().map(|variant| variant.heads.len()).sum();
-    text += &format!(
-        "{DIM}{} · {} · seeds {first}..{end} · {}{PLAIN}\n",
+    top += &format!(
+        "{DIM}{} · {} · seeds {first}..{end} · {} · digest {digest}{PLAIN}\n",
         say::clean(&comparison.scenario),
         print::counted(variants.len() as u64, "point"),
         print::counted(runs as u64, "run"),
     );
-    text += &super::warnings(variants);
-    let (measures, figures) = match has_operations(variants) {
-        true => (SHOWN.map(measure).to_vec(), Vec::new()),
-        false => (Vec::new(), comparison.key_figures()),
+    top += &super::warnings(variants);
+    let mut bottom = format!("{DIM}medians over the seeds{PLAIN}\n");
+    for note in comparison.notes.iter().chain(&comparison.warnings) {
+        bottom += &format!("{note}\n");
+    }
+    let failures = failures(variants, if verbose { MOST_FAILURES } else { 1 });
+    bottom += &match failures.as_str() {
+        "" => format!("\nreproduce:    {}\n", comparison.command),
+        failures => format!("{failures}\n"),
+    };
+    let all = tables(comparison, None);
+    if verbose {
+        return top + &all + &bottom;
+    }
+    // The hint and the path of the report follow.
+    let room = print::room(&[&top, &bottom], 2);
+    let fitted = tables(comparison, Some(room));
+    if fitted != all || !failures.is_empty() {
+        bottom += &print::verbose_hint("all points and columns, and more failing runs");
+    }
+    top + &fitted + &bottom
+}
+
+/// The table of points, and that of the key figures. They become one if `room` is too small for both.
+fn tables(comparison: &Comparison, room: Option<usize>) -> String {
+    let variants = &comparison.variants;
+    let differing = differing_figures(comparison);
+    let fits_both = room.is_none_or(|room| 2 * variants.len() + 3 <= room);
+    let (measures, figures, separate) = if !has_operations(variants) {
+        (Vec::new(), comparison.key_figures(), Vec::new())
+    } else if fits_both || differing.is_empty() {
+        (SHOWN.map(measure).to_vec(), Vec::new(), differing)
+    } else {
+        (ESSENTIAL.map(measure).to_vec(), differing, Vec::new())
     };
     let mut rows = vec![heading(comparison, &measures)];
     rows.extend(variants.iter().map(|variant| row(comparison, variant, &measures)));
@@ -224,15 +266,15 @@ fn text(comparison: &Comparison) -> String {
     left.extend(comparison.axes.iter().map(|_| true));
     left.push(true);
     left.resize(rows[0].len(), false);
-    text += &table(&left, &rows);
-    text += &format!("{DIM}medians over the seeds{PLAIN}\n\n");
-    if has_operations(variants) {
-        text += &differing_figures(comparison);
+    let passed: Vec<bool> = variants.chunks(1).map(|one| exit(one) == Exit::Held).collect();
+    let text = points_table(&left, rows, &passed, room);
+    if separate.is_empty() {
+        return text;
     }
-    for note in comparison.notes.iter().chain(&comparison.warnings) {
-        text += &format!("{note}\n");
-    }
-    text + &failures(variants, MOST_FAILURES)
+    let mut rows = vec![vec!["point".to_owned()]];
+    rows.extend(variants.iter().map(|variant| vec![variant.label.clone()]));
+    add_figures(&mut rows, variants, separate);
+    text + "\n" + &table(&vec![false; rows[0].len()], &rows)
 }
 
 /// Appends a column of medians for each key figure.
@@ -248,21 +290,15 @@ fn add_figures(rows: &mut [Vec<String>], variants: &[Variant], figures: Vec<(Str
     }
 }
 
-/// A table of the key figures that differ between points, such as lost records.
-fn differing_figures(comparison: &Comparison) -> String {
+/// The key figures that differ between points, such as lost records.
+fn differing_figures(comparison: &Comparison) -> Vec<(String, String)> {
     let (variants, mut figures) = (&comparison.variants, comparison.key_figures());
     figures.retain(|(metric, _)| {
         variants
             .windows(2)
             .any(|pair| pair[0].median(metric).unwrap_or(0) != pair[1].median(metric).unwrap_or(0))
     });
-    if figures.is_empty() {
-        return String::new();
-    }
-    let mut rows = vec![vec!["point".to_owned()]];
-    rows.extend(variants.iter().map(|variant| vec![variant.label.clone()]));
-    add_figures(&mut rows, variants, figures);
-    table(&vec![false; rows[0].len()], &rows) + "\n"
+    figures
 }
 
 fn heading(comparison: &Comparison, measures: &[&Measure]) -> Vec<String> {

@@ -5,16 +5,18 @@ pub(crate) mod matrix;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::path::PathBuf;
 
 use rehearsal_experiments::compare;
 use rehearsal_experiments::evidence::Totals;
 use rehearsal_experiments::runner::Options;
+use rehearsal_experiments::table::table;
 use rehearsal_experiments::violations::reasons;
 use rehearsal_reports::comparison::{
     self, Comparison, Course, Failure as Broken, MEASURES, Spread, Unit, Variant,
 };
 use rehearsal_reports::export::ExportedPlot;
-use rehearsal_scenarios::Loaded;
+use rehearsal_scenarios::{Loaded, Report};
 use rehearsal_sim::record::{Head, Judgement, Record};
 use rehearsal_sim::simulation::Digest;
 use serde::Serialize;
@@ -29,6 +31,8 @@ const MOST_COURSES: u64 = 2_000;
 const MOST_DRAWN: u64 = 200;
 /// So many runs of a variant that did not pass are told of; all are counted.
 const MOST_TOLD: usize = 20;
+/// A table of points gets this many lines even if warnings and failures leave fewer.
+const MIN_TABLE_LINES: usize = 6;
 /// Fewer seeds than this say little of where others would lie.
 pub(crate) const FEW_SEEDS: u64 = 5;
 
@@ -243,14 +247,15 @@ impl Page {
         }
     }
 
-    /// Stores the results in `<kind>-<key>/`, prints them and exports the plots.
+    /// Stores the results in `<kind>-<key>/`, prints them and exports the plots. Returns the page's path.
     pub(crate) fn publish(
         self,
         shelf: &Shelf,
         kind: &str,
         key: &str,
         export: &Export,
-    ) -> Result<(), Failure> {
+        remarks: &[&Report],
+    ) -> Result<PathBuf, Failure> {
         let (name, json) = (format!("{kind}.json"), self.json + "\n");
         let files = [
             (name.as_str(), json.clone().into_bytes()),
@@ -258,15 +263,15 @@ impl Page {
             (stored::PLOTS, stored::encode_plots(&self.plots)),
         ];
         let written = shelf.put_page(&format!("{kind}-{key}"), &files);
-        if let Some(text) = &self.text {
-            // Print the results even if they could not be stored.
-            say::out(text)?;
-            say::out(&format!("\nreport        {}\n", results::shown(&written?)))?;
-        } else {
-            written?;
-            say::out(&json)?;
-        }
-        export.write(&self.plots, self.text.is_none())
+        // Print the results even if they could not be stored.
+        say::out(self.text.as_deref().unwrap_or_default())?;
+        let page = written?;
+        say::out(&match self.text {
+            Some(_) => format!("report        {}\n", results::shown(&page)),
+            None => options::with_load_warnings(&json, remarks),
+        })?;
+        export.write(&self.plots, self.text.is_none())?;
+        Ok(page)
     }
 }
 
@@ -327,6 +332,28 @@ pub(crate) fn failures(variants: &[Variant], most: usize) -> String {
         more => text += &format!("\n{more} more runs did not pass\n"),
     }
     text
+}
+
+/// Formats a table of points, whose first row is the header. With `room`, it keeps the points that did
+/// not pass, and as many others as fit into that many lines.
+pub(crate) fn points_table(
+    left: &[bool],
+    mut rows: Vec<Vec<String>>,
+    passed: &[bool],
+    room: Option<usize>,
+) -> String {
+    let all = rows.len();
+    if let Some(room) = room.map(|room| room.max(MIN_TABLE_LINES)).filter(|room| all > *room) {
+        let mut spare = (room - 2).saturating_sub(passed.iter().filter(|passed| !**passed).count());
+        let mut passed = [&false].into_iter().chain(passed);
+        rows.retain(|_| {
+            passed.next() != Some(&true) || spare.checked_sub(1).map(|rest| spare = rest).is_some()
+        });
+    }
+    match all - rows.len() {
+        0 => table(left, &rows),
+        omitted => table(left, &rows) + &format!("  ... and {omitted} more that passed\n"),
+    }
 }
 
 #[cfg(test)]

@@ -30,6 +30,7 @@ fn run_json(command: &mut Command, loaded: &Loaded) -> Value {
 fn assert_matches_this_process(command: &mut Command, loaded: &Loaded) {
     let mut json = run_json(command, loaded);
     assert!(json.as_object_mut().unwrap().remove("files").is_some());
+    json.as_object_mut().unwrap().remove("load_warnings");
     let head = run(loaded, 1).head;
     let mut expected = json!(head);
     expected["metrics"] = head.counters().collect();

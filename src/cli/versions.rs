@@ -1,0 +1,88 @@
+//! Explains differences from results that another version stored.
+
+use std::path::{Path, PathBuf};
+
+use rehearsal_sim::record::Head;
+
+use super::results::shown;
+use super::{say, stored};
+
+const OURS: &str = env!("CARGO_PKG_VERSION");
+/// One line for each bundled scenario whose digest was corrected: its name, then the reason.
+const CORRECTIONS: &str = include_str!("../../tests/golden/corrected.txt");
+
+/// Names both versions and points to the corrected results, in indented lines. Returns `None` if this
+/// version stored the results.
+pub(super) fn note(theirs: &str, scenario: &str) -> Option<String> {
+    if theirs == OURS {
+        return None;
+    }
+    let theirs = say::clean(theirs);
+    let newer = if numbers(&theirs) > numbers(OURS) { &theirs } else { OURS };
+    let mut text = format!(
+        "  stored by version {theirs}, and this is version {OURS}: see \"Corrected results\" for \
+         {newer} in CHANGELOG.md"
+    );
+    let path = Path::new(scenario.strip_suffix(".toml").unwrap_or(scenario));
+    for (name, reason) in CORRECTIONS.lines().filter_map(|line| line.split_once(' ')) {
+        if path.ends_with(name) {
+            text += &format!("\n  a correction of {name}: {}", reason.trim());
+        }
+    }
+    Some(text)
+}
+
+fn numbers(version: &str) -> Vec<u64> {
+    version.split(['.', '-', '+']).map_while(|part| part.parse().ok()).collect()
+}
+
+/// Warns if `folder` has another version's run of the same command with another digest or verdict.
+/// Once this version has stored a run of that command, further differences come from edits to the
+/// scenario, and there is no warning.
+pub(super) fn warn_if_changed(folder: &Path, head: &Head, reproduce: &str) {
+    let prefix = format!("{}-", head.seed);
+    let entries = folder.read_dir().into_iter().flatten().flatten();
+    let runs = entries.filter(|entry| entry.file_name().to_string_lossy().starts_with(&prefix));
+    let mut runs: Vec<(PathBuf, Head)> = runs
+        .filter_map(|run| {
+            Some((run.path(), stored::read_facts(&run.path().join("run.json")).ok()?))
+        })
+        .collect();
+    if runs.iter().any(|(_, old)| (&old.digest, old.verdict) == (&head.digest, head.verdict)) {
+        return;
+    }
+    runs.sort_by(|a, b| a.0.cmp(&b.0));
+    let find = |is_ours: bool| {
+        runs.iter().filter(|(_, old)| (old.version == OURS) == is_ours).find(|(run, _)| {
+            stored::read_summary(&run.join(stored::NAME))
+                .is_ok_and(|summary| arguments(&summary.reproduce.run) == arguments(reproduce))
+        })
+    };
+    if let Some((run, old)) = find(false)
+        && find(true).is_none()
+        && let Some(note) = note(&old.version, &head.scenario)
+    {
+        let what = if old.digest == head.digest { "verdict" } else { "digest" };
+        say::warn(&format!("this run's {what} differs from that of {}\n{note}", shown(run)));
+    }
+}
+
+/// A `run` command without the program's name.
+fn arguments(command: &str) -> &str {
+    command.split_once(" run ").map_or(command, |(_, arguments)| arguments)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_note_points_to_the_newer_version_and_to_the_scenario_s_correction() {
+        assert_eq!(note(OURS, "shared-set/half-way"), None);
+        let older = note("0.0.10", "scenarios/shared-set/half-way.toml").unwrap();
+        assert!(older.contains(&format!("for {OURS} in CHANGELOG.md")), "{older}");
+        assert!(older.contains("a correction of shared-set/half-way: its partition"), "{older}");
+        let newer = note("10.0.0", "my-shared-set/half-way").unwrap();
+        assert!(newer.ends_with("for 10.0.0 in CHANGELOG.md"), "{newer}");
+    }
+}

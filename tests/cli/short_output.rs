@@ -1,0 +1,107 @@
+//! The default output of `run` and `sweep`, and `--verbose`.
+
+use rehearsal::scenarios::library;
+
+use crate::support::{Place, behind};
+
+const FIGURE_8: &str = "raft/figure-8 --bug older-term-counted";
+
+#[track_caller]
+fn assert_short(out: &str) {
+    assert!(out.lines().count() <= 24, "{out}");
+    assert!(out.contains("digest ") && out.contains("reproduce: "), "{out}");
+}
+
+#[test]
+fn the_details_are_behind_verbose() {
+    let place = Place::new();
+    let matrix = "ping.toml --set duration=100ms --matrix cluster.clients=1..30 --seeds 0";
+    for (line, code, detail) in [
+        ("run raft/figure-8".to_owned(), 0, "terms_grow"),
+        (format!("run {FIGURE_8}"), 1, "causal chain:"),
+        (format!("run {matrix}"), 0, "\n   30  30 "),
+        ("sweep raft/figure-8 --seeds 0..3".to_owned(), 0, "never hit"),
+        (format!("sweep {FIGURE_8} --seeds 0..9 --no-shrink"), 1, "\nseed 4: FAIL"),
+        (format!("sweep {matrix}"), 0, "cluster.clients = 30"),
+    ] {
+        let short = place.run_line(&line).exits(code).out;
+        assert_short(&short);
+        assert!(short.contains("add --verbose") && !short.contains(detail), "{short}");
+        let long = place.run_line(&format!("{line} --verbose")).exits(code).out;
+        assert!(long.contains(detail) && !long.contains("add --verbose"), "{long}");
+        assert_eq!(short.lines().next(), long.lines().next());
+        assert_eq!(behind("reproduce:", &short), behind("reproduce:", &long));
+    }
+}
+
+#[test]
+#[ignore = "full tier"]
+fn every_bundled_scenario_has_a_short_output() {
+    for name in library::ALL.iter().map(|scenario| scenario.name) {
+        assert_short(&Place::new().run_line(&format!("run {name} --seed 1 --no-trace")).out);
+        // Swarms have the most warnings.
+        if name.ends_with("/swarm") {
+            assert_short(&Place::new().run_line(&format!("sweep {name} --seeds 1..4")).out);
+        }
+    }
+}
+
+#[test]
+fn whatever_did_not_pass_is_named() {
+    let place = Place::new();
+    let json = place.run_line(&format!("run {FIGURE_8} --json")).exits(1).json();
+    let out = place.run_line(&format!("run {FIGURE_8}")).exits(1).out;
+    let open = json["expectations"].as_array().unwrap().iter().filter(|one| one["holds"] != true);
+    for one in open {
+        let key = one["expect"].as_str().unwrap().split(' ').next().unwrap();
+        assert!(out.contains(key), "{key}: {out}");
+    }
+
+    let bounds = "expect=[{p50_at_most=\"1ns\"},{p99_at_most=\"1ns\"}]";
+    let out = place.run(&["run", "ping.toml", "--set", bounds]).exits(1).out;
+    assert!(
+        out.contains("violated: p50_at_most") && out.contains("violated: p99_at_most"),
+        "{out}"
+    );
+
+    let out = place.run_line(&format!("sweep {FIGURE_8} --seeds 0..9 --no-shrink")).exits(1).out;
+    assert_eq!(behind("failed seeds:", &out), "0, 1, 2, 3, 4, 5, 6, 7, 8");
+
+    for subcommand in ["run", "sweep --no-shrink"] {
+        let axes = "--matrix bug=[],stale-answer --matrix cluster.clients=1..12";
+        let line = format!("{subcommand} ping.toml --set duration=500ms {axes} --seeds 0");
+        let out = place.run_line(&line).exits(1).out;
+        assert!((13..=24).all(|point| out.contains(&format!("\n   {point}  "))), "{out}");
+        assert!(out.contains("and 12 more that passed"), "{out}");
+    }
+}
+
+#[test]
+fn the_heading_names_the_overrides() {
+    let place = Place::new();
+    let heading = |line: &str| place.run_line(line).out.lines().next().unwrap().to_owned();
+    for subcommand in ["run", "replay", "sweep --seeds 0 --no-shrink", "run --matrix duration=1s"] {
+        let line = format!("{subcommand} lessons/lost-answer");
+        let changed =
+            heading(&format!("{line} --set rpc.semantics=at-least-once --bug new-number"));
+        assert!(
+            changed.ends_with(" (with rpc.semantics=at-least-once, bug new-number)"),
+            "{changed}"
+        );
+        assert!(!heading(&line).contains("(with"));
+    }
+    assert_eq!(heading("run lessons/lost-answer --set title=Retry"), "PASS  Retry");
+}
+
+#[test]
+fn json_has_the_warnings_about_the_scenario() {
+    let place = Place::new();
+    for command in ["run", "run --matrix network.loss=0 --seed 1", "sweep --seeds 0"] {
+        let line = format!("{command} ping.toml --json");
+        assert!(place.run_line(&line).exits(0).json().get("load_warnings").is_none());
+        let output = place.run_line(&format!("{line} --set disk.torn=0.5")).exits(0);
+        let json = output.json();
+        let warning = json["load_warnings"][0].as_str().expect(&output.out);
+        assert!(warning.contains("has no effect") && output.err.contains(warning), "{output:?}");
+    }
+}
