@@ -14,7 +14,7 @@ use rehearsal_sim::record::{Judgement, Record, Violation, ViolationKind};
 
 use super::export::Export;
 use super::open::Open;
-use super::results::{self, Results, Shelf};
+use super::results::{Results, Shelf};
 use super::{
     BeforeRun, Exit, Failure, exec, options, print, progress, results, say, variants, versions,
 };
@@ -91,7 +91,8 @@ pub(crate) fn main(catalog: &[Entry], args: &Args, before_run: BeforeRun) -> Res
     let (mut record, wall_ns) = simulate(args, &loaded, seed)?;
     let reproduce = args.scenario.reproduce(&record.head);
     versions::warn_if_changed(shelf.folder(), &record.head, &reproduce);
-    let results = results::put_run(shelf, &record, drawn.as_ref(), Host::new(wall_ns, 1), &reproduce);
+    let results =
+        results::put_run(&shelf, &record, drawn.as_ref(), Host::new(wall_ns, 1), &reproduce);
     if !args.json {
         // Print the results even if they could not be stored.
         say::out(&text(args, &mut record, drawn.as_ref(), wall_ns, results.as_ref().ok()))?;

@@ -77,7 +77,7 @@ fn an_unfit_duration_is_an_error_that_names_the_cause() {
         ("raft", &bound("failover_ns = { min = '2s', max = '1s' }"), "`min`"),
         ("hadoop", &bound("re_replication_ms_max = { max = '1us' }"), "a multiple of 1ms"),
     ] {
-        let error = load(protocol, settings).err().expect(settings);
+        let error = load(protocol, settings).expect_err(settings);
         assert!(error.contains(cause), "{error}");
     }
     // A release accepted any value for this key.

@@ -5,9 +5,9 @@ use rehearsal_sim::catalog::Entry;
 /// The `key-placement` protocol.
 pub static KEY_PLACEMENT: Entry = Entry::shared::<crate::key_placement::KeyPlacement>();
 /// The `load-balancing` protocol.
-pub static LOAD_BALANCING: Entry = Entry::shared::<crate::load_balancing::LoadBalancing>();
+pub static LOAD_BALANCING: Entry = Entry::of::<crate::load_balancing::LoadBalancing>();
 /// The `services` protocol.
-pub static SERVICES: Entry = Entry::shared::<crate::services::Services>();
+pub static SERVICES: Entry = Entry::of::<crate::services::Services>();
 
 /// Every entry above. The catalog and this family's tests read it.
 #[doc(hidden)]

@@ -9,8 +9,7 @@ pub static RAFT: Entry = Entry::explorable::<crate::raft::Raft<KeyValue>>();
 /// The `raft-log` protocol.
 pub static RAFT_LOG: Entry = Entry::shared::<crate::raft::Raft<AppendLog>>();
 /// The `multi-paxos` protocol.
-pub static MULTI_PAXOS: Entry = Entry::shared::<crate::multi_paxos::MultiPaxos<KeyValue>>()
-    .with_explorer::<crate::multi_paxos::MultiPaxos<KeyValue>>();
+pub static MULTI_PAXOS: Entry = Entry::explorable::<crate::multi_paxos::MultiPaxos<KeyValue>>();
 /// The `multi-paxos-log` protocol.
 pub static MULTI_PAXOS_LOG: Entry = Entry::shared::<crate::multi_paxos::MultiPaxos<AppendLog>>();
 /// The `paxos` protocol.

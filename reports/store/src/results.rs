@@ -201,7 +201,7 @@ impl Shelf {
 
 /// `raft/leader-crash` as the name of one folder: whatever the scenario is called, the results stay
 /// below the folder the user named.
-pub(crate) fn folder_name(name: &str) -> String {
+pub fn folder_name(name: &str) -> String {
     let plain = |c: char| if c.is_alphanumeric() || "-_.+".contains(c) { c } else { '-' };
     let mut folder: String = name.trim_start_matches('.').chars().map(plain).collect();
     let fits = (0..=LONGEST_NAME.min(folder.len())).rev().find(|at| folder.is_char_boundary(*at));

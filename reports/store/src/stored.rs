@@ -66,9 +66,9 @@ impl Stored {
 
 /// As much of it as an index needs; the rest is not looked at.
 #[derive(Deserialize)]
-pub(crate) struct Summary {
+pub struct Summary {
     /// The command lines that make the run again.
-    pub(crate) reproduce: Reproduce,
+    pub reproduce: Reproduce,
     record: HeadOnly,
 }
 
@@ -223,12 +223,12 @@ pub fn read(path: &Path) -> Result<Stored, Flaw> {
 }
 
 /// Reads what an index needs.
-pub(crate) fn read_summary(path: &Path) -> Result<Summary, Flaw> {
+pub fn read_summary(path: &Path) -> Result<Summary, Flaw> {
     decode(open(path).map_err(|error| Flaw::new(unreadable(&error)))?)
 }
 
 /// Reads the facts of a run from its `run.json`, where there is no record.
-pub(crate) fn read_facts(path: &Path) -> Result<Head, Flaw> {
+pub fn read_facts(path: &Path) -> Result<Head, Flaw> {
     #[derive(Deserialize)]
     struct Facts {
         #[serde(flatten)]

@@ -275,7 +275,7 @@ impl World {
     /// Adds a row with the fields of a node that changed.
     pub(crate) fn trace_changes(&mut self, node: NodeId, now: &Sketch, before: &Sketch) {
         self.trace_with(RowKind::View, node, Detail::Plain, |payload| {
-            now.pack_changes(before, payload)
+            now.pack_changes(before, payload);
         });
     }
 

@@ -13,7 +13,7 @@ use rehearsal_scenarios::Drawn;
 use rehearsal_sim::record::Record;
 use rehearsal_store::files;
 pub(crate) use rehearsal_store::files::{is_stdout, probe_file, probe_folder, probe_output};
-pub(crate) use rehearsal_store::results::{DRAWN, MINIMAL, PAGE, Results, Shelf};
+pub(crate) use rehearsal_store::results::{DRAWN, MINIMAL, PAGE, Results, Shelf, folder_name};
 
 pub(super) use self::arguments::check_arguments;
 use super::{Failure, options, say, trace};

@@ -73,7 +73,7 @@ fn invalid_settings_are_rejected_with_their_cause() {
         (&["cluster.brokers=2"], "replication factor of 3"),
     ];
     for (settings, cause) in cases {
-        let error = load(ALL, "kafka/broker-crash", settings, &[]).err().expect(cause);
+        let error = load(ALL, "kafka/broker-crash", settings, &[]).expect_err(cause);
         assert!(error.contains(cause), "{error}");
     }
 }

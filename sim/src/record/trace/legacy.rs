@@ -11,9 +11,12 @@ use super::detail::{
 };
 use crate::record::notation::{readable, with_names};
 
-/// Old and current wording, applied in this order. `{}` stands for text that stays.
+/// Old and current wording. `{}` stands for text that stays.
+type Rewording = (&'static str, &'static str);
+
+/// Applied in this order.
 #[rustfmt::skip]
-const REWORDED: &[(&[RowKind], &[(&str, &str)])] = &[
+const REWORDED: &[(&[RowKind], &[Rewording])] = &[
     (&[RowKind::Timer], &[("timer {} rings", "timer {} fires")]),
     (&[RowKind::Boot], &[
         ("boots again, with", "restarts with"),

@@ -6,7 +6,7 @@ use std::fmt;
 use std::marker::PhantomData;
 use std::rc::Rc;
 
-use values::{AnyMessage, AnyTimer, Erased, Value, WithKind, borrow, borrow_mut, unbox};
+use values::{Erased, MessageBoxes, TimerBoxes, Value, WithKind, borrow, borrow_mut, unbox};
 
 use super::Simulation;
 use super::direct::Direct;
@@ -15,7 +15,7 @@ use super::host::{Checker, Context, Host, Input, Liveness, States};
 use super::setup::{Build, world_of};
 use super::workload::Wish;
 use super::world::World;
-use crate::effects::{Effect, Recorded, map_reply};
+use crate::effects::{Recorded, map_reply};
 use crate::history::CallId;
 use crate::invariant::Note;
 use crate::plan::Plan;
@@ -30,7 +30,12 @@ impl<P: Protocol> Build for Shared<P> {
     #[inline(never)]
     fn build(plan: &Plan, seed: u64, trace_rows: usize) -> Box<dyn Engine<'_> + '_> {
         let world = world_of::<P>(plan, seed, trace_rows);
-        let host = Adapter::<P> { direct: Direct::new(plan, &world), buffer: Vec::new() };
+        let host = Adapter::<P> {
+            direct: Direct::new(plan, &world),
+            buffer: Vec::new(),
+            messages: MessageBoxes::new(),
+            timers: TimerBoxes::new(),
+        };
         engine(plan, world, Box::new(host))
     }
 }
@@ -49,19 +54,21 @@ fn engine<'a>(
 struct Adapter<'a, P: Protocol> {
     direct: Direct<'a, P>,
     buffer: Vec<Recorded<P>>,
+    messages: MessageBoxes<P::Message>,
+    timers: TimerBoxes,
 }
 
 impl<P: Protocol> Adapter<'_, P> {
     fn box_effects(&mut self, out: &mut Vec<Recorded<Erased>>) {
-        for recorded in &mut self.buffer {
-            let effect = std::mem::replace(&mut recorded.effect, Effect::Done).map::<Erased>(
-                |body| AnyMessage { kind: body.kind(), body: Box::new(body) },
-                AnyTimer::new,
+        for Recorded { effect, held } in self.buffer.drain(..) {
+            let effect = effect.map::<Erased>(
+                |body| self.messages.pack(body),
+                |timer| self.timers.pack(timer),
                 |record| Rc::new(record),
                 |event| WithKind { kind: event.kind(), body: Box::new(event) },
                 |reply| Box::new(reply),
             );
-            out.push(Recorded { effect, held: recorded.held });
+            out.push(Recorded { effect, held });
         }
     }
 }
@@ -95,6 +102,7 @@ impl<P: Protocol> Host<Erased> for Adapter<'_, P> {
                 Survivor::Damaged => Survivor::Damaged,
             });
         }
+        // A step that panicked leaves its effects here.
         self.buffer.clear();
         let state = self.direct.boot(&records, context, &mut self.buffer);
         self.box_effects(out);
@@ -109,7 +117,9 @@ impl<P: Protocol> Host<Erased> for Adapter<'_, P> {
         out: &mut Vec<Recorded<Erased>>,
     ) -> Standing {
         let input = match input {
-            Input::Message { from, body } => Input::<P>::Message { from, body: unbox(body.body) },
+            Input::Message { from, body } => {
+                Input::<P>::Message { from, body: self.messages.unpack(body) }
+            }
             Input::Timer(timer) => Input::Timer(timer.get()),
             Input::Call { id, operation } => Input::Call { id, operation: unbox(operation.body) },
             Input::Refused { to, kind, quote } => Input::Refused { to, kind, quote },

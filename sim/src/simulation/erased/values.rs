@@ -48,7 +48,7 @@ impl<P: Protocol> DynState for P {
     }
 
     fn expect(&self, from: NodeId, message: &AnyMessage) {
-        Protocol::prefetch(self, from, borrow(&*message.body));
+        Protocol::prefetch(self, from, borrow::<Slot<_>>(&*message.body).message());
     }
 
     fn unreachable(&self, kind: usize, quote: u64) -> Option<AnyTimer> {
@@ -124,21 +124,60 @@ pub(crate) trait DynMessage: Any + Debug {
     fn add_to(&self, digest: &mut Digest);
 }
 
-impl<M: Message> DynMessage for M {
+/// The content of a message's box, which is empty between two uses.
+struct Slot<M>(Option<M>);
+
+impl<M> Slot<M> {
+    fn message(&self) -> &M {
+        self.0.as_ref().expect("only spare boxes are empty")
+    }
+}
+
+impl<M: Debug> Debug for Slot<M> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.message().fmt(f)
+    }
+}
+
+impl<M: Message> DynMessage for Slot<M> {
     fn boxed_clone(&self) -> Box<dyn DynMessage> {
-        Box::new(self.clone())
+        Box::new(Slot(self.0.clone()))
     }
 
     fn wire_size(&self) -> u32 {
-        self.size()
+        self.message().size()
     }
 
     fn identifier(&self) -> u64 {
-        self.quote()
+        self.message().quote()
     }
 
     fn add_to(&self, digest: &mut Digest) {
-        self.digest(digest);
+        self.message().digest(digest);
+    }
+}
+
+/// Boxes and unboxes messages. It reuses the boxes of those that were delivered.
+#[allow(clippy::vec_box, reason = "the allocations are what it keeps")]
+pub(super) struct MessageBoxes<M>(Vec<Box<Slot<M>>>);
+
+impl<M: Message> MessageBoxes<M> {
+    pub(super) fn new() -> Self {
+        MessageBoxes(Vec::new())
+    }
+
+    pub(super) fn pack(&mut self, message: M) -> AnyMessage {
+        let kind = message.kind();
+        let mut slot = self.0.pop().unwrap_or_else(|| Box::new(Slot(None)));
+        slot.0 = Some(message);
+        WithKind { kind, body: slot }
+    }
+
+    pub(super) fn unpack(&mut self, message: AnyMessage) -> M {
+        let mut slot: Box<Slot<M>> = (message.body as Box<dyn Any>).downcast().expect(FOREIGN);
+        let message = slot.0.take().expect("only spare boxes are empty");
+        self.0.push(slot);
+        message
     }
 }
 
@@ -185,12 +224,29 @@ impl<T: Timer> DynTimer for T {
 }
 
 impl AnyTimer {
-    pub(super) fn new<T: Timer>(timer: T) -> AnyTimer {
+    fn new<T: Timer>(timer: T) -> AnyTimer {
         AnyTimer { hash: hash_of(&timer), timer: Rc::new(timer) }
     }
 
     pub(super) fn get<T: Timer>(&self) -> T {
         *borrow(&*self.timer)
+    }
+}
+
+/// The timers that were boxed last, by hash. Most timers are armed again or cancelled soon.
+pub(super) struct TimerBoxes([Option<AnyTimer>; 64]);
+
+impl TimerBoxes {
+    pub(super) fn new() -> Self {
+        TimerBoxes([const { None }; 64])
+    }
+
+    pub(super) fn pack<T: Timer>(&mut self, timer: T) -> AnyTimer {
+        let hash = hash_of(&timer);
+        match &mut self.0[(hash % 64) as usize] {
+            Some(known) if known.hash == hash && known.get::<T>() == timer => known.clone(),
+            other => other.insert(AnyTimer::new(timer)).clone(),
+        }
     }
 }
 

@@ -58,19 +58,25 @@ mod tests {
     use super::*;
     use crate::invariant::Note;
     use crate::protocol::NodeId;
-    use crate::record::RowKind;
+    use crate::record::{Detail, RowKind};
     use crate::time::SimTime;
 
     #[test]
     fn a_bounded_trace_resolves_the_events_that_it_keeps() {
         let mut tracer = Tracer::new(100);
         for nth in 1..=10_000 {
-            tracer.add(nth, if nth == 5 { RowKind::Fault } else { RowKind::Timer }, None, "");
-            tracer.add(nth, RowKind::Note, None, "");
+            tracer.add(
+                nth,
+                if nth == 5 { RowKind::Fault } else { RowKind::Timer },
+                None,
+                Detail::Plain,
+                "",
+            );
+            tracer.add(nth, RowKind::Note, None, Detail::Plain, "");
             tracer.mark_event(nth);
             assert!(tracer.citations.rows.len() <= 202);
         }
-        tracer.add(10_000, RowKind::Violation, None, "");
+        tracer.add(10_000, RowKind::Violation, None, Detail::Plain, "");
         tracer.mark_violation("property");
         let event = |nth| Note { nth, at: SimTime::ZERO, node: NodeId(0), event: &() }.reference();
         tracer.cite(&[6, 5_000, 9_999, 0, 10_001].map(event));
