@@ -66,7 +66,7 @@ fn a_stale_read_shows_the_partition_and_both_operations() {
         &["run", "stale.toml"],
         &[
             "BecameLeader term=1",
-            "is cut",
+            "partition: ",
             "BecameLeader term=2",
             "put(",
             "ends call",
@@ -76,7 +76,7 @@ fn a_stale_read_shows_the_partition_and_both_operations() {
         &["paused"],
     );
     let args = ["run", "stale.toml", "--set", "network.connections=true"];
-    assert_chain(&place, &args, &["is cut", "dropped", "get("], &["paused"]);
+    assert_chain(&place, &args, &["partition: ", "dropped", "get("], &["paused"]);
     let shrunk = place.run(&["shrink", "stale.toml", "--json"]).exits(1).json();
     let operations = |when: &str| shrunk[when]["operations"].as_u64().unwrap();
     assert!(operations("before") > 150 && operations("after") <= 4, "{shrunk}");

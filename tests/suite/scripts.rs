@@ -156,7 +156,7 @@ fn a_script_that_reacts_otherwise_shows_where() {
     fs::write(
         &script,
         "cluster raft servers=3 clients=1\n\nquietly boot\nfire n1 Election\n----\n\
-         n1 timer Election rings\n  n1 * leader in epoch 7\n",
+         n1 timer Election fires\n  n1 * leader in epoch 7\n",
     )
     .unwrap();
     let output = run(&script, &[]);

@@ -22,6 +22,7 @@ use std::fmt;
 use std::sync::Arc;
 
 pub use clock::Clock;
+pub(crate) use clock::WALL_START;
 pub use disk::{Damage, Disk};
 pub use expectation::{Expect, Expectation};
 pub use fault::{DiskFault, Ending, Fault, Occurrence, PlannedFault, Target, Trigger, When};

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use crate::simulation::WALL_START;
+use crate::plan::WALL_START;
 
 /// Replaces `NodeId(3)` with the name of that node.
 pub(crate) fn with_names<'t>(text: &'t str, names: &[String]) -> Cow<'t, str> {

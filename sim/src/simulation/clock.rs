@@ -3,12 +3,9 @@
 //! Both run on whole nanoseconds with the millionths carried along, so that no change of their speed
 //! loses time. A timer rings at the first instant at which the clock shows its time.
 
+use crate::plan::WALL_START;
 use crate::skew::{Drift, Offset};
 use crate::time::{LocalTime, SimTime, Span};
-
-/// What wall clocks show at the start of a run when they are right: 2001-09-09 01:46:40 UTC, 10^9 s
-/// after 1970. So there is time before it for those that are slow.
-pub(crate) const WALL_START: u64 = 1_000_000_000_000_000_000;
 
 const MILLION: u64 = 1_000_000;
 /// However many faults bend a clock, it does not run faster or slower than this.

@@ -58,7 +58,6 @@ mod versions;
 mod workload;
 mod world;
 
-pub(crate) use self::clock::WALL_START;
 use std::sync::Arc;
 
 pub use crate::plan::cache::Laws;

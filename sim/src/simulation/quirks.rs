@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use super::clock::{Clocks, WALL_START};
+use super::clock::Clocks;
 use super::event::Due;
 use super::host::{Input, State};
 use super::network::Address;
@@ -13,6 +13,7 @@ use super::queue::EventQueue;
 use super::world::Tag;
 use super::{Event, Node, Simulation};
 use crate::effects::{Effect, Recorded};
+use crate::plan::WALL_START;
 use crate::plan::{self, Plan};
 use crate::protocol::NodeId;
 use crate::random::{Purpose, Seed, Stream};

@@ -247,7 +247,7 @@ fn a_script_cannot_reorder_duplicate_or_silently_drop() {
         ("in-flight", "Ping#3", 1),
         ("drop all", "Connection(Reset)", 2),
         ("crash n1", "connection", 0),
-        ("cut n1 | n2", "cut", 1),
+        ("cut n1 | n2", "partition: ", 1),
         ("restart n1", "SYN dropped", 1),
         ("heal", "heals", 1),
         ("advance 1s", "Connection(Established)", 2),

@@ -135,7 +135,9 @@ impl<'a> Player<'a> {
     fn has(&self, row: &Row<'_>, words: &[String]) -> bool {
         let node = row.node.and_then(|node| self.record.nodes.get(node as usize));
         let node = node.map_or("", |node| node.name.as_str());
-        let all = format!("{node} {} {} {}", row.kind.name(), row.address(), row.display());
+        // `until n1 boots` also finds a restart.
+        let kind = if row.kind == RowKind::Boot { "boots" } else { row.kind.name() };
+        let all = format!("{node} {kind} {} {}", row.address(), row.display());
         let all = all.to_lowercase();
         words.iter().all(|word| all.contains(word.as_str()))
     }
