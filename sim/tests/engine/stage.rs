@@ -67,14 +67,14 @@ fn play(plan: &Plan, script: &str) {
 const SCENE: &str = "
     > boot n1
     n1 boots
-      n1 * Booted { clock: 0, incarnation: 0, disk: [] }
+      n1 * Booted clock=0 incarnation=0 disk=[]
     > boot n2 n3 client1
     n2 boots
-      n2 * Booted { clock: 0, incarnation: 0, disk: [] }
+      n2 * Booted clock=0 incarnation=0 disk=[]
     n3 boots
-      n3 * Booted { clock: 0, incarnation: 0, disk: [] }
+      n3 * Booted clock=0 incarnation=0 disk=[]
     client1 boots
-      client1 * Booted { clock: 0, incarnation: 0, disk: [] }
+      client1 * Booted clock=0 incarnation=0 disk=[]
     > show n1 n2
     n1 heard=0
     n1 timers: Zulu(0) Zulu(1) Alpha(0)
@@ -90,29 +90,29 @@ const SCENE: &str = "
       n1->n2 Ping#1 sent: (1)
       n1->n3 Ping#1 sent: (1)
     > duplicate n1->n2 Ping#1
-    n1->n2 Ping#1 gets a second copy
+    n1->n2 Ping#1 is duplicated
     > deliver n1->n2 Ping#1
     n1->n2 Ping#1 arrives: (1)
-      n2 * Heard { from: 0, body: Ping(1), clock: 0 }
+      n2 * Heard from=0 body=Ping(1) clock=0
       n2->n1 Pong#1 sent: (1)
     > drop n1->n2
     n1->n2 Ping#1 never arrives: lost
     > cut n1 | n2
-    the network is cut: n1 | n2
+    partition: n1 | n2
     > advance 1.5s
     > deliver n2->n1
     n2->n1 Pong#1 arrives: (1)
-      n1 * Heard { from: 1, body: Pong(1), clock: 1500000000 }
+      n1 * Heard from=1 body=Pong(1) clock=1500000000
     > fire n1 Zulu(0)
-    n1 timer Zulu(0) rings
-      n1 * Rang { bell: Zulu(0), clock: 1500000000 }
+    n1 timer Zulu(0) fires
+      n1 * Rang bell=Zulu(0) clock=1500000000
       n1->n2 Ping#2 sent, but cut off: (2)
-      n1 * Heard { from: 0, body: Pong(5), clock: 1500000000 }
+      n1 * Heard from=0 body=Pong(5) clock=1500000000
     > heal
-    the network heals
+    partition heals
     > call client1 put k4
     client1 call 0: Put(4, 1)
-      client1 * Called { call: 0, clock: 1500000000 }
+      client1 * Called call=0 clock=1500000000
       client1 call 0 returns 7
     > crash n3
     n3 crashes
@@ -120,22 +120,22 @@ const SCENE: &str = "
     n1->n3 Ping#1 never arrives: the receiver is down
     > restart n3
     n3 restarts with 0 records on disk
-      n3 * Booted { clock: 1500000000, incarnation: 1, disk: [] }
+      n3 * Booted clock=1500000000 incarnation=1 disk=[]
     > crash n1
     n1 crashes
     > show n1
     n1 is down
     > restart n1
     n1 restarts with 1 record on disk
-      n1 * Booted { clock: 1500000000, incarnation: 1, disk: [1] }
+      n1 * Booted clock=1500000000 incarnation=1 disk=[1]
     > cut n1 n3 -> n2
-    the network is cut: n1 n3 -> n2
+    partition: n1 n3 -> n2
     > settle
     n1 disk: 1 write is durable
       n1->n2 Ping#3 sent, but cut off: (1)
       n1->n3 Ping#2 sent: (1)
     n1->n3 Ping#2 arrives: (1)
-      n3 * Heard { from: 0, body: Ping(1), clock: 1500000000 }
+      n3 * Heard from=0 body=Ping(1) clock=1500000000
       n3 * Said(666)
     !! nothing_evil is violated: n3 says 666
     ";
@@ -148,14 +148,14 @@ fn a_scene_from_beginning_to_end() {
 const REFUSALS: &str = "
     > boot n1
     n1 boots
-      n1 * Booted { clock: 0, incarnation: 0, disk: [] }
+      n1 * Booted clock=0 incarnation=0 disk=[]
     > sync n1
     n1 disk: 1 write is durable
       n1->n2 Ping#1 sent: (1)
       n1->n3 Ping#1 sent: (1)
     > refuse n1->n3
     n1->n3 Ping#1 was refused
-      n1 * Refused { to: 2, kind: 0, clock: 0 }
+      n1 * Refused to=2 kind=0 clock=0
     > crash n1
     n1 crashes
     > refuse n1->n2
@@ -184,7 +184,7 @@ const NONSENSE: &str = "
     error: n1 is named twice
     > boot n1
     n1 boots
-      n1 * Booted { clock: 0, incarnation: 0, disk: [] }
+      n1 * Booted clock=0 incarnation=0 disk=[]
     > boot n2 n1
     error: n1 is up already
     > restart n1
@@ -212,12 +212,12 @@ const NONSENSE: &str = "
     error: call NODE OPERATION KEY: calls an operation on a client node
     > call client1 get 3
     client1 call 0: Get(3)
-      client1 call 0 failed, without effect
+      client1 call 0 failed with no effect
     > fire n1 Zulu
     error: \"Zulu\" names several timers of n1: Zulu(0), Zulu(1)
     > fire n1 Alpha
-    n1 timer Alpha(0) rings
-      n1 * Rang { bell: Alpha(0), clock: 0 }
+    n1 timer Alpha(0) fires
+      n1 * Rang bell=Alpha(0) clock=0
     > fire n1 Alpha
     error: n1 has no armed timer \"Alpha\"; armed: Zulu(0), Zulu(1)
     > fire n1
@@ -269,7 +269,7 @@ const NONSENSE: &str = "
     > cut n1 ->
     error: a one-way cut has two ends: `cut n1 -> n2`
     > cut n1->n2
-    the network is cut: n1->n2
+    partition: n1->n2
     > show
     error: show NODE ..: prints the state of nodes
     > crash n1
@@ -315,8 +315,8 @@ fn disks_fail_rot_and_are_wiped_by_hand() {
         "
         > quietly boot n1
         > fail n1
-        n1 disk: refuses 1 write, which is lost
-          n1 * Failed { lost: 1 }
+        n1 disk: fails to sync 1 write, which is lost
+          n1 * Failed lost=1
         > fail n1
         error: n1 has nothing to sync
         > disk n1
@@ -343,14 +343,14 @@ fn disks_fail_rot_and_are_wiped_by_hand() {
         n1 has bit rot: 1 record on its disk is unreadable
         > restart n1
         n1 restarts with 2 records on disk
-          n1 * Booted { clock: 0, incarnation: 3, disk: [] }
-          n1 * Found { torn: 1, damaged: 1 }
+          n1 * Booted clock=0 incarnation=3 disk=[]
+          n1 * Found torn=1 damaged=1
         > quietly crash n1
         > wipe n1
         n1 has its disk wiped, with 3 records
         > restart n1
         n1 restarts with 0 records on disk
-          n1 * Booted { clock: 0, incarnation: 4, disk: [] }
+          n1 * Booted clock=0 incarnation=4 disk=[]
         ",
     );
 }
@@ -362,14 +362,14 @@ fn a_panic_on_the_stage_is_a_violation_and_a_crash() {
         "
         > boot n1 n2
         n1 boots
-          n1 * Booted { clock: 0, incarnation: 0, disk: [] }
+          n1 * Booted clock=0 incarnation=0 disk=[]
         n2 boots
-          n2 * Booted { clock: 0, incarnation: 0, disk: [] }
+          n2 * Booted clock=0 incarnation=0 disk=[]
         > fire n1 Zulu(0)
-        n1 timer Zulu(0) rings
-          n1 * Rang { bell: Zulu(0), clock: 0 }
+        n1 timer Zulu(0) fires
+          n1 * Rang bell=Zulu(0) clock=0
           n1->n2 Ping#1 sent: (2)
-          n1 * Heard { from: 0, body: Pong(5), clock: 0 }
+          n1 * Heard from=0 body=Pong(5) clock=0
         > deliver n1->n2
         n1->n2 Ping#1 arrives: (2)
         !! panicked is violated: n2 panicked on a message Ping from n1: told to panic
@@ -378,7 +378,7 @@ fn a_panic_on_the_stage_is_a_violation_and_a_crash() {
         n2 is down
         > restart n2
         n2 restarts with 0 records on disk
-          n2 * Booted { clock: 0, incarnation: 1, disk: [] }
+          n2 * Booted clock=0 incarnation=1 disk=[]
         ",
     );
 }
@@ -433,9 +433,9 @@ fn messages_are_named_one_by_one_or_many_at_once() {
         > quietly boot
         > quietly sync n1
         > duplicate n1->n2 Ping#1
-        n1->n2 Ping#1 gets a second copy
+        n1->n2 Ping#1 is duplicated
         > duplicate *->n3 Ping
-        n1->n3 Ping#1 gets a second copy
+        n1->n3 Ping#1 is duplicated
         > in-flight
         n1->n2 Ping#1: (1)
         n1->n3 Ping#1: (1)
@@ -445,10 +445,10 @@ fn messages_are_named_one_by_one_or_many_at_once() {
         n1->n3 Ping#1 never arrives: lost
         > deliver *->n2 n1->n2 Ping#1
         n1->n2 Ping#1 arrives: (1)
-          n2 * Heard { from: 0, body: Ping(1), clock: 0 }
+          n2 * Heard from=0 body=Ping(1) clock=0
           n2->n1 Pong#1 sent: (1)
         n1->n2 Ping#1 arrives: (1)
-          n2 * Heard { from: 0, body: Ping(1), clock: 0 }
+          n2 * Heard from=0 body=Ping(1) clock=0
           n2->n1 Pong#2 sent: (1)
         > drop n2->* n1->n3
         n2->n1 Pong#1 never arrives: lost
