@@ -10,7 +10,7 @@ pub(crate) use rehearsal_experiments::violations::violations;
 use rehearsal_scenarios::Drawn;
 use rehearsal_sim::metrics::is_span;
 use rehearsal_sim::record::{
-    Check, CheckStatus, Head, Judgement, KeyFigure, Measured, Record, Violation,
+    Check, CheckStatus, Head, Judgement, KeyFigure, Measured, Record, Violation, ViolationKind,
 };
 use rehearsal_sim::time::{SimTime, Span};
 
@@ -135,15 +135,23 @@ pub(crate) fn short_violations(
 ) -> String {
     let Some((first, others)) = found.split_first() else { return String::new() };
     let mut first = first.clone();
+    // The report has the whole explanation. That of nondeterminism is the only evidence, so it stays.
     if let Some(explanation) = &mut first.explanation
+        && first.kind != ViolationKind::Nondeterminism
         && explanation.details.len() > EXPLANATION_LINES
     {
-        let omitted = explanation.details.split_off(EXPLANATION_LINES - 1);
-        explanation.details.push(format!("... and {} more lines", omitted.len()));
+        let omitted = explanation.details.len() + 1 - EXPLANATION_LINES;
+        explanation.details.drain(1..omitted);
+        explanation.details[0] = format!("... {omitted} earlier lines");
     }
     // A record without a trace has no causal chains.
     let trace = std::mem::take(&mut record.trace);
-    let mut text = violations(record, &[first], code);
+    // These need their details: the diverging events, or the location of the panic.
+    let (whole, others): (Vec<_>, Vec<_>) = others
+        .iter()
+        .cloned()
+        .partition(|one| matches!(one.kind, ViolationKind::Nondeterminism | ViolationKind::Panic));
+    let mut text = violations(record, &[vec![first], whole].concat(), code);
     record.trace = trace;
     for one in others {
         let (at, message) = (SimTime(one.at_ns), lines(&one.message).join("\n  "));

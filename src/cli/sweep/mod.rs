@@ -214,7 +214,7 @@ impl Finished<'_> {
             text += &format!("reproduce:    {}\n", self.report.command);
         }
         if !args.output.verbose {
-            let failures = if first.is_some() { "the causal chain, more failures, " } else { "" };
+            let failures = if first.is_some() { "details of the failures, " } else { "" };
             text += &print::verbose_hint(&format!("{failures}all metrics, checks and probes"));
         }
         if is_stored {
