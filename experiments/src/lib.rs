@@ -53,6 +53,7 @@
 //! ```
 
 #![deny(missing_docs)]
+#![cfg_attr(not(feature = "full"), allow(dead_code, reason = "the full build uses it"))]
 
 pub mod assertions;
 mod case;

@@ -14,6 +14,7 @@
 //! handed in, so that everybody can bring their own.
 
 #![deny(missing_docs)]
+#![cfg_attr(not(feature = "full"), allow(dead_code, reason = "the full build uses it"))]
 
 mod aliases;
 mod amounts;

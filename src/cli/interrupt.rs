@@ -44,7 +44,7 @@ pub(super) fn install() {
                     .unwrap_or_else(|| "interrupted; no partial files were written\n".to_owned());
                 say::err(&format!("\n{told}"));
                 std::process::exit(i32::from(Exit::Interrupted as u8));
-            })
+            });
         });
     });
 }

@@ -19,11 +19,14 @@ impl From<&str> for Cell {
 pub(crate) struct Table {
     pub(crate) headings: Vec<String>,
     pub(crate) rows: Vec<Vec<Cell>>,
+    /// Named series of `(x, y)` that are not drawn. They follow the rows, which have three cells.
+    pub(crate) undrawn: Vec<(String, Vec<(Cell, Cell)>)>,
 }
 
 impl Table {
     pub(crate) fn new(headings: &[&str]) -> Table {
-        Table { headings: headings.iter().map(|text| (*text).into()).collect(), rows: Vec::new() }
+        let headings = headings.iter().map(|text| (*text).into()).collect();
+        Table { headings, rows: Vec::new(), undrawn: Vec::new() }
     }
 
     pub(crate) fn csv(&self) -> String {
@@ -36,6 +39,9 @@ impl Table {
         let mut write = |row: Vec<String>| writer.write_record(row).expect("one cell per heading");
         write(self.headings.iter().map(|text| escape(text)).collect());
         self.rows.iter().for_each(|row| write(row.iter().map(field).collect()));
+        for (name, points) in &self.undrawn {
+            points.iter().for_each(|(x, y)| write(vec![escape(name), field(x), field(y)]));
+        }
         let bytes = writer.into_inner().expect("writing to memory cannot fail");
         String::from_utf8(bytes).expect("all fields are UTF-8")
     }

@@ -159,7 +159,7 @@ impl Plot<'_> {
                 rows.push(select([name, start, end, y.cell(point.y), low, high, flag], used));
             }
         }
-        Table { headings: select(headings, used), rows }
+        Table { headings: select(headings, used), rows, undrawn: Vec::new() }
     }
 }
 

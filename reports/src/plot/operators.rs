@@ -108,7 +108,18 @@ pub(super) fn figure(record: &Record, course: &Course) -> Option<Figure> {
         },
         span(course.bucket_ns)
     );
-    let chart = lanes::areas(&Timeline::of(record), course.bucket_ns, &[quantity], &lanes)?;
+    let layers = [quantity];
+    let mut chart = lanes::areas(&Timeline::of(record), course.bucket_ns, &layers, &lanes)?;
+    let time = Quantity::time();
+    let point = |(bucket, value): (u64, &u64)| {
+        let start = real(course.bucket_ns.saturating_mul(bucket));
+        (time.cell(start), layers[0].cell(real(*value) / divisor))
+    };
+    for (name, buckets) in &course.lanes {
+        if lanes.iter().all(|lane| lane.name != name) {
+            chart.table.undrawn.push((name.clone(), (0..).zip(buckets).map(point).collect()));
+        }
+    }
     Some(chart.titled(&title, caption.trim_start()))
 }
 

@@ -59,6 +59,22 @@ fn csv_values_are_in_the_units_of_the_headings() {
 }
 
 #[test]
+fn series_that_are_not_drawn_are_exported() {
+    let lanes = (0..100).map(|number| (format!("p{number}"), vec![number, 2 * number])).collect();
+    let (name, bucket_ns) = ("Lag (records)".to_owned(), SECOND);
+    let mut record = leader_crash();
+    record.courses =
+        vec![rehearsal_sim::record::Course { name, bucket_ns, lanes, ..Default::default() }];
+    let plots = export::run(&record);
+    let lag = named(&plots, "lag");
+    assert!(lag.svg.contains("p99") && !lag.svg.contains("p35"));
+    assert!(
+        lag.csv.contains("\np99,0,99\np99,1,198\n") && lag.csv.contains("\np35,0,35\np35,1,70\n")
+    );
+    assert_eq!(lag.csv.lines().count(), 201);
+}
+
+#[test]
 fn names_stay_text_in_a_spreadsheet() {
     for (name, field) in [
         ("=1+1", "'=1+1"),

@@ -1,8 +1,7 @@
 //! Hints for a scenario name that is incomplete, or that names a topic, a demo or an exercise.
 
-use crate::gallery::{BUILT_IN, Gallery};
 use crate::report::Finding;
-use crate::{exercise, library, suggest};
+use crate::{library, suggest};
 
 fn scenarios() -> impl Iterator<Item = &'static str> {
     library::ALL.iter().chain(library::PROGRAMS).map(|bundled| bundled.name)
@@ -33,6 +32,22 @@ pub(crate) fn other_meanings(mut error: Finding, name: &str) -> Finding {
              `{example}`"
         ));
     }
+    #[cfg(feature = "full")]
+    {
+        error = demos_and_exercises(error, &is_named, topic.is_some());
+    }
+    error
+}
+
+#[cfg(feature = "full")]
+fn demos_and_exercises(
+    mut error: Finding,
+    is_named: &dyn Fn(&str) -> bool,
+    is_topic: bool,
+) -> Finding {
+    use crate::exercise;
+    use crate::gallery::{BUILT_IN, Gallery};
+
     let gallery = Gallery::read(BUILT_IN).expect("the built-in gallery is valid");
     if let Some(demo) = gallery.demos.iter().find(|demo| is_named(&demo.id)) {
         let mut names: Vec<&str> = Vec::new();
@@ -46,7 +61,7 @@ pub(crate) fn other_meanings(mut error: Finding, name: &str) -> Finding {
             "`{id}` is a demo that runs {names}; `rehearsal gallery --out gallery {id}` writes its pages"
         ));
     }
-    if let Some(found) = gallery.topics.iter().find(|one| topic.is_none() && is_named(&one.name)) {
+    if let Some(found) = gallery.topics.iter().find(|one| !is_topic && is_named(&one.name)) {
         let name = &found.name;
         error = error.help(format!(
             "`{name}` is a topic of the demos; `rehearsal list demos {name}` lists them"

@@ -36,7 +36,9 @@ use dice::Dice;
 use families::{FAMILIES, Family};
 use roles::Roles;
 
-pub(crate) use families::{families, names};
+#[cfg(feature = "full")]
+pub(crate) use families::families;
+pub(crate) use families::names;
 pub use space::SearchSpace;
 
 /// A scenario that draws a day for every seed.

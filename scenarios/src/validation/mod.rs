@@ -17,6 +17,7 @@ use rehearsal_sim::catalog::Entry;
 
 pub use closed_forms::{ALL as CLOSED_FORMS, ClosedForm};
 pub use formula::Formula;
+#[cfg(feature = "full")]
 pub(crate) use measures::names as measure_names;
 pub use measures::{DIFFERS_AGAIN, LATENCIES, measure, watch};
 pub use rules::{Expect, RESOLUTION, Rule};

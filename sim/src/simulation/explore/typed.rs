@@ -13,11 +13,11 @@ use crate::authoring::{Checks, ClusterState};
 use crate::check::{Budget, Verdict, linearizable};
 use crate::effects::{Effect, Recorded, map_reply};
 use crate::history::{Call, CallId, History};
-use crate::plan::Plan;
+use crate::plan::{Plan, WALL_START};
 use crate::protocol::{Kinds as _, NodeId, OperationOf, Protocol, ReplyOf, Survivor};
 use crate::random::{Purpose, Stream};
 use crate::service::{Ask, Sequential as _, Service};
-use crate::simulation::clock::WALL_START;
+
 use crate::simulation::direct::Direct;
 use crate::simulation::host::{Context, Host as _, Input};
 use crate::simulation::node::{OuterDraws, pick_streams};
