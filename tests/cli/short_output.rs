@@ -77,6 +77,32 @@ fn whatever_did_not_pass_is_named() {
 }
 
 #[test]
+fn a_violation_is_shown_before_inconclusive_runs() {
+    let place = Place::new();
+    let swarm = "sweep raft/swarm --seeds 80..94 --bug ack-before-sync --no-shrink --failures 1";
+    let out = place.run_line(swarm).exits(1).out;
+    assert!(out.contains("seed 93: FAIL") && out.contains("inconclusive seeds: 8"), "{out}");
+
+    // The first point ends before a leader is elected, so only the second can exceed the bound.
+    let scenario = "protocol = 'raft'\nduration = '1s'\nworkload.rate = '100/s'\n\
+                    [[expect]]\np50_at_least = '1h'\n";
+    place.write("slow.toml", scenario);
+    for command in ["run", "sweep"] {
+        let line = format!("{command} slow.toml --matrix duration=1us,2s --seeds 0..2");
+        let out = place.run_line(&line).exits(1).out;
+        assert!(out.contains("FAIL  point 2") && !out.contains("INCONCLUSIVE  point 1"), "{out}");
+        let long = place.run_line(&format!("{line} --verbose")).exits(1).out;
+        assert!(long.contains("INCONCLUSIVE  point 1"), "{long}");
+    }
+}
+
+#[test]
+fn a_mistyped_exercise_gets_a_hint() {
+    let said = Place::new().run_line("exercise raft-lb").exits(2);
+    assert!(said.err.contains("did you mean `raft-lab`"), "{said:?}");
+}
+
+#[test]
 fn the_heading_names_the_overrides() {
     let place = Place::new();
     let heading = |line: &str| place.run_line(line).out.lines().next().unwrap().to_owned();

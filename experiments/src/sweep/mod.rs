@@ -149,8 +149,11 @@ impl<'a> Sweep<'a> {
         let not_passed = self.places.range(..end).filter(|(seed, place)| {
             place.verdict != Judgement::Pass && unexercised_seeds.binary_search(seed).is_err()
         });
+        // Inconclusive runs must not crowd out a violation.
+        let with = |verdict| not_passed.clone().filter(move |(_, place)| place.verdict == verdict);
+        let described = with(Judgement::Fail).chain(with(Judgement::Inconclusive));
         let mut failures = Vec::new();
-        for (seed, _) in not_passed.take(config.failures) {
+        for (seed, _) in described.take(config.failures) {
             let head = self.head(*seed)?;
             failures.push(Outcome { reproduce: reproduce(&head), head, minimal: None });
         }

@@ -50,6 +50,13 @@ struct TaskTable {
 /// A key of a task, and what is wrong with it.
 type Invalid = (&'static str, String);
 
+/// The error for a name that is neither a bundled exercise nor a readable file.
+fn unknown(source: &str, error: &str) -> String {
+    let similar = suggest::did_you_mean(&suggest::similar(source, names()), '`');
+    let similar = similar.map_or(String::new(), |hint| format!("help: {hint}\n"));
+    format!("error: {error}\n{similar}help: the bundled exercises are {}", suggest::list(names()))
+}
+
 impl Exercise {
     /// Loads a bundled exercise or a file, with all its scenarios.
     ///
@@ -67,9 +74,7 @@ impl Exercise {
                 .map_err(|error| format!("cannot read {path:?}: {error}")),
         };
         let path = if is_bundled { format!("{source}.toml") } else { source.to_owned() };
-        let text = read(path.as_ref()).map_err(|error| {
-            format!("error: {error}\nhelp: the bundled exercises are {}", suggest::list(names()))
-        })?;
+        let text = read(path.as_ref()).map_err(|error| unknown(source, &error))?;
         let (mut sources, mut findings) = (Sources::default(), Vec::new());
         let index = sources.add(path, text.as_str());
         let Some(tree) = Tree::parse(&sources, index, &mut findings) else {

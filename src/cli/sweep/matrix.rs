@@ -99,6 +99,9 @@ fn text(
     let (mut counts, mut details) = ([0; 3], String::new());
     let (mut digest, mut described) = (Digest::default(), 0);
     let limit = if args.output.verbose || args.output.failures.is_some() { usize::MAX } else { 1 };
+    let first = |has: fn(&Summary) -> bool| summaries.iter().find(|(_, summary)| has(summary));
+    let shown = first(|one| one.failed > 0).or(first(|one| !one.failures.is_empty()));
+    let shown = shown.map(|(point, _)| point.number);
     let mut totals = rehearsal_experiments::evidence::Totals::default();
     for (point, summary) in summaries {
         let own = [summary.passed, summary.failed, summary.inconclusive];
@@ -107,7 +110,7 @@ fn text(
         counts = [0, 1, 2].map(|at| counts[at] + own[at]);
         totals.add(&summary.evidence);
         digest.text(&summary.digest);
-        details += &problems(point.number, summary, described < limit);
+        details += &problems(point.number, summary, limit > 1 || shown == Some(point.number));
         described += usize::from(!summary.failures.is_empty());
     }
     let [passed, failed, inconclusive] = counts.map(print::grouped);

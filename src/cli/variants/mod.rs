@@ -79,7 +79,8 @@ fn variant(candidate: &Candidate, kept: Vec<Kept>) -> Variant {
         courses.extend(course);
     }
     let broken = |head: &Head| failure(head, candidate.scenario.reproduce(head));
-    let failures = heads.iter().filter(|head| head.verdict != Judgement::Pass).take(MOST_TOLD);
+    let with = |verdict| heads.iter().filter(move |head| head.verdict == verdict);
+    let failures = with(Judgement::Fail).chain(with(Judgement::Inconclusive)).take(MOST_TOLD);
     Variant {
         label: candidate.label.clone(),
         name: candidate.name.clone(),
@@ -314,13 +315,14 @@ pub(crate) fn cut_short(candidates: &[Candidate], variants: &[Variant]) -> Optio
     Some(format!("{what} cover less time and are not comparable with complete runs."))
 }
 
-/// The first run of each variant that did not pass, with the line that runs it again.
+/// One run of each variant that did not pass, failures first, with the command that repeats it.
 pub(crate) fn failures(variants: &[Variant], most: usize) -> String {
     let mut text = String::new();
     let all: u64 = variants.iter().map(|one| one.verdicts()[1] + one.verdicts()[2]).sum();
     let listed = variants.iter().filter_map(|one| Some((one, one.failures.first()?)));
+    let with = |verdict| listed.clone().filter(move |(_, run)| run.verdict == verdict);
     let mut shown = 0;
-    for (variant, run) in listed.take(most) {
+    for (variant, run) in with(Judgement::Fail).chain(with(Judgement::Inconclusive)).take(most) {
         shown += 1;
         let (badge, what) = (print::badge(run.verdict), print::lines(&run.what).join("\n  "));
         text += &format!("\n{badge}  {}, seed {}\n  {what}\n", say::clean(&variant.name), run.seed);
