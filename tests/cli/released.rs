@@ -183,3 +183,15 @@ fn shards_of_a_release_can_be_merged() {
     assert!(output.status.success() && out.contains(digest.trim()), "{out}{err}");
     assert!(err.contains("another build ran these shards"), "{err}");
 }
+
+/// The script runs until results are consumed, so that it shows the events of every role.
+#[test]
+fn a_recorded_pipeline_script_still_matches() {
+    let file = fs::File::open(fixture("../634c5499/pipeline-script.txt.gz")).unwrap();
+    let script = std::io::read_to_string(GzDecoder::new(file)).unwrap();
+    let place = Place::new();
+    place.write("right.txt", &script);
+    place.run_line("script right.txt").exits(0);
+    place.write("wrong.txt", script.replacen("InputSent { id: 0,", "InputSent { id: 9,", 1));
+    place.run_line("script wrong.txt").exits(1);
+}

@@ -128,16 +128,27 @@ impl From<consensus::Event> for Event {
     }
 }
 
-impl fmt::Debug for Event {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl Event {
+    /// Formats the event for a trace. Not a stable API.
+    #[doc(hidden)]
+    pub fn fmt_traced(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.0 {
-            Observed::Raft(event) => write!(f, "Raft {event:?}"),
             Observed::Appended(partition, batch)
                 if (1..=LISTED).contains(&batch.records().count()) =>
             {
                 let ids = Vec::from_iter(batch.records().map(|(_, record)| record.id));
                 write!(f, "Appended({partition:?}, {batch:?}, ids={ids:?})")
             }
+            _ => write!(f, "{self:?}"),
+        }
+    }
+}
+
+/// Scripts hold this text as their expected output, so it must not change.
+impl fmt::Debug for Event {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.0 {
+            Observed::Raft(event) => write!(f, "Raft {event:?}"),
             Observed::Created(ids, _) => write!(f, "Created({ids:?})"),
             Observed::Compacted(ids) => write!(f, "Compacted records={}", ids.len()),
             Observed::Acknowledged { partition, records, .. } => {

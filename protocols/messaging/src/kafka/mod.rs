@@ -164,6 +164,10 @@ impl Protocol for Kafka {
         }
     }
 
+    fn fmt_event(event: &Self::Event, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        event.fmt_traced(f)
+    }
+
     fn view(&self, view: &mut View) {
         match &self.0 {
             Node::Broker(node) => node.view(view),

@@ -75,17 +75,6 @@ impl<T> fmt::Debug for Items<T> {
     }
 }
 
-/// Results that traces print as a count and a lineage.
-#[derive(Clone)]
-pub(crate) struct Results(pub(super) Items<kafka::Record>);
-
-impl fmt::Debug for Results {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let ids = Vec::from_iter(self.0.iter().flat_map(lineage).map(|(id, _)| id));
-        write!(f, "{:?} of items {ids:?}", self.0)
-    }
-}
-
 /// The items that one of `tasks` keyed tasks receives.
 pub(super) fn shuffle(items: &[Item], task: usize, tasks: usize) -> Items {
     let owner = |item: &Item| task_of(group_of(item.record.key, KEY_GROUPS), KEY_GROUPS, tasks);

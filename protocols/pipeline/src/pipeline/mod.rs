@@ -248,6 +248,10 @@ impl Protocol for Pipeline {
         Standing { rank, epoch: 0 }
     }
 
+    fn fmt_event(event: &Self::Event, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        event.fmt_traced(f)
+    }
+
     fn view(&self, view: &mut View) {
         match self {
             Pipeline::Kafka(node) => node.view(view),

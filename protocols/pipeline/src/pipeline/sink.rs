@@ -4,7 +4,7 @@ use rehearsal_protocols_messaging::kafka::ClientInput;
 
 use super::clients::{Clients, Reader};
 use super::config::OUTPUT_GROUP;
-use super::job::{Results, lineage};
+use super::job::lineage;
 use super::{Application, Event, Fx};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -46,7 +46,7 @@ impl Application for Sink {
                 fx.note(Event::ResultsConsumed {
                     partition,
                     offset,
-                    results: Results(results.iter().cloned().collect()),
+                    results: results.iter().cloned().collect(),
                 });
             }
             // A rebalance continues at the poll after its event.

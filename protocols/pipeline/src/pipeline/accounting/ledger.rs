@@ -221,7 +221,7 @@ impl Ghost<Event> for Ledger {
                 covered.iter().for_each(|id| self.item(*id).is_final = true);
             }
             Event::ResultsConsumed { partition, offset, results } => {
-                self.on_results((*partition, *offset), &results.0, note);
+                self.on_results((*partition, *offset), results, note);
             }
             _ => {}
         }

@@ -5,6 +5,7 @@ mod delays;
 mod ledger;
 mod outcomes;
 mod replication;
+mod text;
 
 use rehearsal_protocols_messaging::kafka::checks::shared::warn_of_limits;
 use rehearsal_protocols_messaging::kafka::{self, Offsets};
@@ -16,7 +17,7 @@ use rehearsal_sim::protocol::NodeId;
 pub(super) use checks::INVARIANTS;
 
 use super::Config;
-use super::job::{Items, Results, Row};
+use super::job::{Items, Row};
 use super::settings::Engine;
 
 /// The properties that the settings promise, and what else the accounting needs to know about them.
@@ -35,7 +36,7 @@ pub(crate) struct Setup {
     pub(super) job_nodes: Vec<NodeId>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) enum Event {
     Kafka(kafka::Event),
     ProducerStarted(Setup),
@@ -64,13 +65,11 @@ pub(crate) enum Event {
     ResultsConsumed {
         partition: u16,
         offset: u64,
-        results: Results,
+        results: Items<kafka::Record>,
     },
-    #[expect(dead_code, reason = "traces print the field")]
     SnapshotTaken {
         checkpoint: u64,
     },
-    #[expect(dead_code, reason = "traces print the field")]
     StoreRestored {
         partition: u16,
     },
