@@ -91,24 +91,20 @@ impl<'p, 'de> Reader<'p, 'de> {
         Error::invalid_type(found, expected)
     }
 
-    /// The parts of a list or table. A list stands for a struct if it has its `fields` in order.
+    /// The parts of a list or table.
     #[inline(never)]
-    fn parts(self, fields: &'static [&'static str]) -> Parts<'p, 'de> {
+    fn parts(self) -> Parts<'p, 'de> {
         let mut left: Vec<_> = match self.value {
             Value::Object(table) => table.iter().map(|(k, v)| (Segment::Key(&**k), v)).collect(),
             Value::Array(items) => (0..).map(Segment::Index).zip(items).collect(),
             _ => Vec::new(),
         };
         left.reverse();
-        Parts { length: left.len(), left, fields, depth: self.path.borrow().len(), current: self }
+        Parts { length: left.len(), left, depth: self.path.borrow().len(), current: self }
     }
 
-    fn table<V: Visitor<'de>>(
-        self,
-        fields: &'static [&'static str],
-        visitor: V,
-    ) -> Result<V::Value, Error> {
-        let mut parts = self.parts(fields);
+    fn table<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        let mut parts = self.parts();
         let value = visitor.visit_map(&mut parts)?;
         parts.finish(self.value).map(|()| value)
     }
@@ -160,7 +156,7 @@ impl<'de> Deserializer<'de> for Reader<'_, 'de> {
         Value::Number(number) => visit_number(number, visitor),
         Value::String(text) => visitor.visit_borrowed_str(text),
         Value::Array(_) => self.deserialize_seq(visitor),
-        Value::Object(_) => self.table(&[], visitor),
+        Value::Object(_) => self.table(visitor),
     });
     methods!(
         deserialize_u8 deserialize_u16 deserialize_u32 deserialize_u64 deserialize_u128 deserialize_f32
@@ -189,12 +185,12 @@ impl<'de> Deserializer<'de> for Reader<'_, 'de> {
         if !self.value.is_array() {
             return Err(self.mismatch(&visitor));
         }
-        let mut parts = self.parts(&[]);
+        let mut parts = self.parts();
         let value = visitor.visit_seq(&mut parts)?;
         parts.finish(self.value).map(|()| value)
     });
     methods!(deserialize_map => |self, visitor| match self.value {
-        Value::Object(_) => self.table(&[], visitor),
+        Value::Object(_) => self.table(visitor),
         _ => Err(self.mismatch(&visitor)),
     });
     methods!(deserialize_ignored_any => |self, visitor| visitor.visit_unit());
@@ -224,12 +220,12 @@ impl<'de> Deserializer<'de> for Reader<'_, 'de> {
     fn deserialize_struct<V: Visitor<'de>>(
         self,
         _: &'static str,
-        fields: &'static [&'static str],
+        _: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, Error> {
         match self.value {
-            Value::Object(_) | Value::Array(_) => self.table(fields, visitor),
-            _ => Err(self.mismatch(&visitor)),
+            Value::Object(_) => self.table(visitor),
+            _ => self.deserialize_seq(visitor),
         }
     }
 
@@ -251,7 +247,6 @@ struct Parts<'p, 'de> {
     /// Those not yet read, last first.
     left: Vec<(Segment<&'de str>, &'de Value)>,
     length: usize,
-    fields: &'static [&'static str],
     /// The length of the path of the list or table.
     depth: usize,
     current: Reader<'p, 'de>,
@@ -272,7 +267,6 @@ impl<'p, 'de> Parts<'p, 'de> {
     fn next_name(&mut self) -> Option<Key<'de>> {
         let name = match self.left.last() {
             Some((Segment::Key(key), _)) => Some(*key),
-            Some((Segment::Index(index), _)) => Some(*self.fields.get(*index)?),
             _ => None,
         };
         self.next_value();
@@ -408,11 +402,11 @@ impl<'de> de::VariantAccess<'de> for Variant<'_, 'de> {
 
     fn struct_variant<V: Visitor<'de>>(
         self,
-        fields: &'static [&'static str],
+        _: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, Error> {
         match self.content("struct variant")? {
-            content if content.value.is_object() => content.table(fields, visitor),
+            content if content.value.is_object() => content.table(visitor),
             content => Err(content.mismatch(&"struct variant")),
         }
     }
@@ -449,6 +443,7 @@ mod tests {
         from: u32,
         #[serde(default)]
         to: u32,
+        limit: Option<u32>,
     }
 
     #[derive(Debug, Deserialize, PartialEq)]
@@ -469,7 +464,7 @@ mod tests {
     #[test]
     fn values_errors_and_paths_are_those_of_serde_json() {
         let values = json!([
-            null, true, 7, -3, 300, 1.5, "x", "Off", "Fixed", [1, "c"], [1, "c", 2], [1, 2], [4], {},
+            null, true, 7, -3, 300, 1.5, "x", "Off", "Fixed", [1, "c"], [1, "c", 2], [1, 2], [1, 2, 3], [4], {},
             ["Off", {"Off": 1}], ["Off", "On"], [{"Fixed": 1}, {"Fixed": 999}], ["Range"], ["Named"],
             [{"Range": [1, 2]}, {"Range": [1]}], [{"Range": 1}], [{"Named": 1}], [{}], [3.5],
             [{"Named": {"inner": {"from": 1, "ignored": [2]}}}], [{"Named": {"inner": {"to": 1}}}],
