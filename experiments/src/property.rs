@@ -13,7 +13,7 @@ use crate::determinism::{self, REPEAT};
 use crate::evidence::Totals;
 use crate::planted::is_bug_search;
 use crate::text::{counted, path_argument};
-use crate::violations::violations;
+use crate::violations;
 
 /// The shrinking budget of a failed test. It is small because proptest reruns failures many times.
 pub(crate) const BUDGET: Budget = Budget { runs: 600, events: 600_000 };
@@ -237,7 +237,7 @@ fn name(head: &Head) -> String {
 /// Describes the violations of a run. It repeats the run, because a causal chain needs a trace.
 pub(crate) fn failure(entry: &Entry, plan: &Plan, head: &Head) -> String {
     let traced = (entry.run)(plan, head.seed, &Watch::TRACED);
-    let text = format!("{}\n{}", name(head), violations(&traced, &head.violations, None));
+    let text = format!("{}\n{}", name(head), violations::for_test(&traced, &head.violations));
     anstream::adapter::strip_str(&text).to_string()
 }
 

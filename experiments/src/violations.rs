@@ -11,6 +11,22 @@ use crate::text::{BOLD, PLAIN, RED, YELLOW, clean, lines};
 
 /// The violations of a traced run, each with its causal chain. `code` is the location of a panic.
 pub fn violations(record: &Record, found: &[Violation], code: Option<&str>) -> String {
+    with_chains(record, found, code, Record::describe)
+}
+
+/// Like [`violations`], for the message of a failed test. Tests look for their own `Debug` output in it.
+pub(crate) fn for_test(record: &Record, found: &[Violation]) -> String {
+    with_chains(record, found, None, Record::describe_verbatim)
+}
+
+type Describe = for<'r> fn(&'r Record, &Row<'_>) -> (&'r str, String);
+
+fn with_chains(
+    record: &Record,
+    found: &[Violation],
+    code: Option<&str>,
+    describe: Describe,
+) -> String {
     let (mut out, mut previous) = (String::new(), Vec::new());
     for one in found {
         out.push('\n');
@@ -19,8 +35,11 @@ pub fn violations(record: &Record, found: &[Violation], code: Option<&str>) -> S
         chain.retain(|row| row.kind != RowKind::Violation);
         if !chain.is_empty() {
             out += "  causal chain:";
-            out +=
-                &if chain == previous { " as above\n".to_owned() } else { steps(record, &chain) };
+            out += &if chain == previous {
+                " as above\n".to_owned()
+            } else {
+                steps(record, &chain, describe)
+            };
         }
         if record.trace.omitted > 0 && one.kind == ViolationKind::Safety {
             out +=
@@ -70,11 +89,11 @@ pub(crate) fn cell(row: &TraceRow) -> String {
 }
 
 /// One line for each row. Faults are marked with `!`.
-fn steps(record: &Record, chain: &[Row<'_>]) -> String {
-    let width = chain.iter().map(|row| record.describe(row).0.len()).max().unwrap_or(0);
+fn steps(record: &Record, chain: &[Row<'_>], describe: Describe) -> String {
+    let width = chain.iter().map(|row| describe(record, row).0.len()).max().unwrap_or(0);
     let mut out = "\n".to_owned();
     for row in chain {
-        let (time, (node, action)) = (SimTime(row.at_ns).to_string(), record.describe(row));
+        let (time, (node, action)) = (SimTime(row.at_ns).to_string(), describe(record, row));
         let line = format!("{time:>11}  {node:<width$}  {}", clean(&action));
         out += &if row.is_fault() || matches!(row.kind, RowKind::Drop | RowKind::Duplicate) {
             format!("  {YELLOW}!{line}{PLAIN}\n")

@@ -312,7 +312,9 @@ impl Sketch {
         if self.text.len() - start > LONGEST
             && let Some((end, _)) = self.text[start..].char_indices().nth(LONGEST)
         {
-            self.text.truncate(start + end);
+            // Half of a word such as `NodeId(8)` could not be made readable later.
+            let space = self.text[start..start + end].rfind(' ').filter(|at| end - at < 40);
+            self.text.truncate(start + space.map_or(end, |at| at + 1));
             self.text.push('…');
         }
         self.ends.push((name, self.text.len()));
@@ -373,6 +375,12 @@ impl Sketch {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_long_value_is_cut_between_words() {
+        let cut = sketch(|view| view.field("votes", "k1:NodeId(10) ".repeat(50)));
+        assert_eq!(cut.text(), "k1:NodeId(10) ".repeat(14) + "…");
+    }
 
     fn sketch(show: impl Fn(&mut View)) -> Sketch {
         let mut view = View::sketch();

@@ -85,6 +85,11 @@ impl<'a> dyn Engine<'a> + '_ {
         let is_read = super::setup::reads_history(self.plan());
         let history = is_read.then(|| self.checker().linearizable(None, budget)).flatten();
         if let Some(Verdict::Fail(explanation)) = &history {
+            // The checker prints the model's states with `Debug`.
+            let mut explanation = explanation.clone();
+            for text in [&mut explanation.sentence, &mut explanation.expected] {
+                *text = crate::record::readable(text).into_owned();
+            }
             self.world_mut().violations.push(Violation {
                 property: LINEARIZABLE.to_owned(),
                 kind: ViolationKind::Safety,
@@ -92,7 +97,7 @@ impl<'a> dyn Engine<'a> + '_ {
                 nodes: Vec::new(),
                 message: explanation.sentence.clone(),
                 citation: "Herlihy and Wing 1990, section 2".to_owned(),
-                explanation: Some(explanation.clone()),
+                explanation: Some(explanation),
             });
         }
         if let Progress::Stuck(why) = &progress {

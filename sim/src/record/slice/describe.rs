@@ -1,5 +1,7 @@
 //! Describes the rows of a causal chain in words.
 
+use std::borrow::Cow;
+
 use super::{Record, Row, RowKind, is_about_connection};
 use crate::record::{CallOutcome, Detail, readable};
 
@@ -7,7 +9,17 @@ impl Record {
     /// The name of a row's node and what the node does, such as `n1` and `receives Vote#1 from n2`.
     /// The name is empty for a row without a node.
     pub fn describe(&self, row: &Row<'_>) -> (&str, String) {
-        let (text, address, peer) = (row.display(), row.address(), self.node_name(row.peer));
+        self.describe_with(row, row.display(), &readable(row.payload()))
+    }
+
+    /// Like [`Record::describe`], with the protocol's values as `Debug` prints them.
+    #[doc(hidden)]
+    pub fn describe_verbatim(&self, row: &Row<'_>) -> (&str, String) {
+        self.describe_with(row, row.text(), row.payload())
+    }
+
+    fn describe_with(&self, row: &Row<'_>, text: Cow<'_, str>, payload: &str) -> (&str, String) {
+        let (address, peer) = (row.address(), self.node_name(row.peer));
         let message = address.split_once(' ').map_or("a message", |(_, message)| message);
         let action = match (row.kind, row.detail()) {
             (RowKind::Send, _) => {
@@ -26,11 +38,11 @@ impl Record {
             (RowKind::Sync, Detail::Synced { .. }) => format!("syncs: {text}"),
             (RowKind::Call, _) => format!("starts {text}"),
             (RowKind::Reply, Detail::Reply { id, outcome }) => match outcome {
-                CallOutcome::Ok => format!("ends call {id}: {}", readable(row.payload())),
+                CallOutcome::Ok => format!("ends call {id}: {payload}"),
                 CallOutcome::Failed => format!("ends call {id}: failed with no effect"),
                 CallOutcome::Unknown => format!("ends call {id}: outcome unknown"),
             },
-            (RowKind::Timer, Detail::Timer) => format!("fires timer {}", readable(row.payload())),
+            (RowKind::Timer, Detail::Timer) => format!("fires timer {payload}"),
             _ => text.into_owned(),
         };
         (self.node_name(row.node), action)

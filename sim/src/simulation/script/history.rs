@@ -23,7 +23,8 @@ pub(super) fn check(
         Verdict::Inconclusive(why) => Err(why),
         Verdict::Fail(why) => {
             let (kind, citation) = (ViolationKind::Safety, "Herlihy and Wing 1990, section 2");
-            engine.world_mut().violate(LINEARIZABLE, kind, &[], why.sentence, citation);
+            let message = crate::record::readable(&why.sentence).into_owned();
+            engine.world_mut().violate(LINEARIZABLE, kind, &[], message, citation);
             Ok(Vec::new())
         }
     }

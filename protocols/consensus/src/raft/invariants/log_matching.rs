@@ -77,6 +77,8 @@ impl LogMatching {
         let (other, term) = (seen.1, cell.term);
         self.cited = vec![seen.2, self.mirror.get().appended(node, index)];
         let (name, others_name) = (self.cluster.name(node), self.cluster.name(other));
+        let others_name =
+            if other == node { format!("an earlier log of {name}") } else { others_name.into() };
         let message = format!(
             "{others_name} and {name} both have term {term} at index {index}, but their \
                  logs differ at or before it"

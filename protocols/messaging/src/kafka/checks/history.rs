@@ -118,6 +118,23 @@ impl Recorder {
     }
 }
 
+/// The first record that was polled from two places.
+fn first_duplicate(history: &LogHistory) -> Option<u64> {
+    let mut places = SortedMap::new();
+    for call in &history.calls {
+        let LogOp::Steps(steps) = &call.operation else { continue };
+        let [LogStep::Poll(batches)] = &steps[..] else { continue };
+        for Batch { key, records } in batches {
+            for (offset, id) in records {
+                if places.insert(*id, (*key, *offset)).is_some_and(|old| old != (*key, *offset)) {
+                    return Some(*id);
+                }
+            }
+        }
+    }
+    None
+}
+
 impl Monitor<Event> for Recorder {
     fn kinds(&self) -> &'static [&'static str] {
         ledger::KINDS
@@ -173,8 +190,9 @@ impl Monitor<Event> for Recorder {
             run.warn("no_log_anomalies was not checked: more records than `history_limit`");
             return Ok(());
         }
+        let history = self.history();
         let rules = LogRules { may_rebalance: true, orders_writes: false, has_real_time: false };
-        let problems = log(&self.history(), rules).list;
+        let problems = log(&history, rules).list;
         for (anomaly, metric) in METRICS {
             run.set_metric(
                 metric,
@@ -190,6 +208,10 @@ impl Monitor<Event> for Recorder {
             problems.into_iter().find(|p| !p.is_allowed && !is_permitted(&p.name, waived));
         let Some(problem) = forbidden else { return Ok(()) };
         self.cited = problem.explanation.bars.iter().filter_map(|bar| self.event_of(bar)).collect();
+        if problem.name == "duplicate" {
+            let entry = |id| self.ledger.get().entries[index(id)].outcome;
+            self.cited.extend(first_duplicate(&history).map(entry));
+        }
         Err(Breach { message: problem.explanation.sentence, nodes: Vec::new() })
     }
 
