@@ -44,7 +44,7 @@ impl Snapshot {
 }
 
 /// The job manager's durable state.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Metadata {
     attempt: u64,
     /// The last completed checkpoint, by subtask. Empty before the first.
@@ -52,6 +52,17 @@ pub(crate) struct Metadata {
     /// The attempt that completed it.
     checkpointed_in: u64,
     has_failed: bool,
+}
+
+/// Omits what only the accounting needs. Scripts hold this text, so it must not change.
+impl std::fmt::Debug for Metadata {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Metadata")
+            .field("attempt", &self.attempt)
+            .field("snapshots", &self.snapshots)
+            .field("has_failed", &self.has_failed)
+            .finish()
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

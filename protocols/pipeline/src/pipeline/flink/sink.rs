@@ -30,13 +30,23 @@ struct Committable {
     producer: ProducerId,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Default, PartialEq, Eq, Hash)]
 pub(super) struct SinkState {
     /// The first transaction after the checkpoint.
     next: TransactionalId,
     committables: Vec<Committable>,
     /// For the accounting: the items that were written since the previous checkpoint.
     pub(super) written: Vec<u64>,
+}
+
+/// Omits what only the accounting needs. Scripts hold this text, so it must not change.
+impl std::fmt::Debug for SinkState {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("SinkState")
+            .field("next", &self.next)
+            .field("committables", &self.committables)
+            .finish()
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
