@@ -97,6 +97,20 @@ fn a_violation_is_shown_before_inconclusive_runs() {
 }
 
 #[test]
+fn a_matrix_names_every_violated_property() {
+    let place = Place::new();
+    let scenario = "protocol = 'ping'\nduration = '1s'\nworkload.rate = '50/s'\n\
+                    [[expect]]\np50_at_least = '1ms'\n[[expect]]\np99_at_most = '50ms'\n";
+    place.write("ping.toml", scenario);
+    for command in ["run", "sweep"] {
+        let line = format!("{command} ping.toml --matrix network.latency=1us,40ms --seeds 0..2");
+        let out = place.run_line(&line).exits(1).out;
+        let names = ["violated: p50_at_least (point 1", ", p99_at_most (point 2"];
+        assert!(names.iter().all(|name| out.contains(name)), "{out}");
+    }
+}
+
+#[test]
 fn a_mistyped_exercise_gets_a_hint() {
     let said = Place::new().run_line("exercise raft-lb").exits(2);
     assert!(said.err.contains("did you mean `raft-lab`"), "{said:?}");

@@ -14,7 +14,7 @@ use crate::cli::results::{PAGE, Shelf};
 use crate::cli::variants::matrix::{
     OutputAxis, OutputPoint, drawn_theory, shown_axis, value_indexes,
 };
-use crate::cli::variants::{Page, points_table};
+use crate::cli::variants::{Page, points_table, violated_properties};
 use crate::cli::{Exit, Failure, run, say};
 
 /// The object that `--json` prints and `matrix.json` holds.
@@ -125,6 +125,9 @@ fn text(
         output.seeds[1],
         print::warnings(&totals, summaries.iter().map(|(_, one)| one.facts.digests.len()).sum()),
     );
+    details += &violated_properties(summaries.iter().flat_map(|(point, summary)| {
+        summary.failures.iter().map(|run| (format!("point {}", point.number), &run.head))
+    }));
     details.push('\n');
     if described == 0 {
         details += &format!("reproduce:    {}\n", args.scenario.again("sweep", &args.own_seeds()));

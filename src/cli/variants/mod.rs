@@ -333,7 +333,30 @@ pub(crate) fn failures(variants: &[Variant], most: usize) -> String {
         1 => text += "\n1 more run did not pass\n",
         more => text += &format!("\n{more} more runs did not pass\n"),
     }
+    if all > shown {
+        let runs =
+            variants.iter().flat_map(|one| one.heads.iter().map(|head| (one.name.clone(), head)));
+        text += &violated_properties(runs);
+    }
     text
+}
+
+/// Names each violated property and where it first occurs, if there are several.
+pub(crate) fn violated_properties<'a>(runs: impl Iterator<Item = (String, &'a Head)>) -> String {
+    let (mut seen, mut parts) = (Vec::new(), Vec::new());
+    for (place, head) in runs {
+        for violation in &head.violations {
+            if !seen.contains(&&violation.property) {
+                seen.push(&violation.property);
+                parts.push(format!("{} ({place}, seed {})", violation.property, head.seed));
+            }
+        }
+    }
+    if parts.len() < 2 {
+        String::new()
+    } else {
+        format!("violated: {}\n", say::clean(&parts.join(", ")))
+    }
 }
 
 /// Formats a table of points, whose first row is the header. With `room`, it keeps the points that did
