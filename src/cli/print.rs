@@ -135,9 +135,10 @@ pub(crate) fn short_violations(
 ) -> String {
     let Some((first, others)) = found.split_first() else { return String::new() };
     let mut first = first.clone();
-    // The report has the whole explanation. That of nondeterminism is the only evidence, so it stays.
+    // The report draws the operations of a history. Other details, such as a program's error output,
+    // are the only evidence, so they stay.
     if let Some(explanation) = &mut first.explanation
-        && first.kind != ViolationKind::Nondeterminism
+        && !explanation.bars.is_empty()
         && explanation.details.len() > EXPLANATION_LINES
     {
         let omitted = explanation.details.len() + 1 - EXPLANATION_LINES;
