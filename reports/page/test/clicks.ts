@@ -156,7 +156,8 @@ const narrow = await page.evaluate(() => {
   const { scrollWidth, clientWidth } = document.documentElement;
   const found = scrollWidth > clientWidth ? [`the page is ${scrollWidth} wide`] : [];
   for (const text of document.querySelectorAll<SVGTextElement>("svg.chart text")) {
-    const size = parseFloat(getComputedStyle(text).fontSize) * text.getScreenCTM()!.a;
+    const { a, b } = text.getScreenCTM()!;
+    const size = parseFloat(getComputedStyle(text).fontSize) * Math.hypot(a, b);
     if (size < 8.5) found.push(`${size.toFixed(1)} px: ${text.textContent}`);
   }
   for (const cell of document.querySelectorAll("section:not(#replay) td")) {
