@@ -304,6 +304,7 @@ impl<'a> Row<'a> {
     }
 
     /// Visits the name and the new value of each of [`Row::changes`], without allocating.
+    #[doc(hidden)]
     pub fn for_each_change(&self, visit: &mut dyn FnMut(&'a str, Option<&'a str>)) {
         let split = |text: &'a str, separator| {
             let end = text.bytes().position(|byte| byte == separator || byte == b'\n');

@@ -20,7 +20,7 @@ impl Trace {
     /// Copies the events that invariants cited, which a [`TraceRow`](super::TraceRow) does not hold.
     /// A trace that was collected from the rows of `original` needs them to give the same
     /// [causal chains](crate::record::Record::causal_chain).
-    pub fn copy_citations(&mut self, original: &Trace) {
+    pub(crate) fn copy_citations(&mut self, original: &Trace) {
         self.citations.clone_from(&original.citations);
     }
 
