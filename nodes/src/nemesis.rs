@@ -86,6 +86,13 @@ impl Nemesis {
             PlannedFault::once(*from, Some(to.since(*from)), Fault::Partition(groups))
         });
         plan.faults.splice(self.fault..=self.fault, faults);
+        let shift =
+            |index| if index > self.fault { index + self.partitions.len() - 1 } else { index };
+        let refined = &mut plan.settings_mut().process_faults;
+        *refined = std::mem::take(refined)
+            .into_iter()
+            .map(|(index, fault)| (shift(index), fault))
+            .collect();
         let FaultCheck { scripted, optional, .. } = plan.fault_check_mut();
         if *scripted > self.fault {
             *scripted = *scripted + self.partitions.len() - 1;

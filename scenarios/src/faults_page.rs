@@ -48,6 +48,21 @@ damage. The rest of the run is the recovery phase. Operations that remain stuck 
 `progress`, unless the protocol lacks a quorum: the run is then reported as stalled without a quorum,
 and the report names the missing quorum. More than a million messages in flight violates
 `message_storm`.
+
+## Choosing a process fault
+
+| To simulate | Use | Unsynced writes | Peers see | Monotonic clock |
+|---|---|---|---|---|
+| `kill -9`, the OOM killer, a segfault | `kill` | Survive | Resets and refusals | |
+| `systemctl stop`, deleting a pod | `stop` | Survive | A handover, if the protocol has one; then as for `kill` | |
+| A deployment or an upgrade | `rolling_restart` | Survive | One `stop` at a time | |
+| A power cut, a kernel panic | `power_off` | Lost | Silence | |
+| A crash as papers define it | `crash` | Lost | Resets; silence for datagrams, unless `network.refuse` is set | |
+| SIGSTOP, a garbage collection pause | `freeze` | Kept | Open connections without replies | Runs |
+| A suspended virtual machine whose clock does not catch up | `pause` | Kept | The same | Stops |
+
+`metric.crashes` includes kills, and `metric.pauses` includes freezes. `metric.stops` counts the processes
+that `stop` and `rolling_restart` hit, and `metric.stops_forced` those that outlasted their grace period.
 ";
 
 /// The kinds, by what they harm.
@@ -71,7 +86,22 @@ const FAMILIES: [(&str, &[&str]); 4] = [
             "swizzle",
         ],
     ),
-    ("Nodes", &["crash", "power_off", "restart", "crash_loop", "pause", "slow", "fire"]),
+    (
+        "Nodes",
+        &[
+            "kill",
+            "stop",
+            "rolling_restart",
+            "freeze",
+            "crash",
+            "power_off",
+            "restart",
+            "crash_loop",
+            "pause",
+            "slow",
+            "fire",
+        ],
+    ),
     ("Clocks", &["clock_offset", "clock_drift", "clock_jump", "clock_freeze"]),
     (
         "Disks",
@@ -111,6 +141,7 @@ pub fn faults(catalog: &[Entry]) -> String {
         "until",
         "for",
         "restart_after",
+        "grace",
         "optional",
     ]);
     table(&mut page, &root, rows(&root, fault, &Value::Null, "", &when));
@@ -175,7 +206,7 @@ fn swarms(page: &mut String, root: &Value) {
     table(page, root, rows(root, schema, &Value::Null, "", &|_| true));
     page.push_str("\n| Family | Eligible by default | Generated faults |\n|---|---|---|\n");
     for (name, in_envelope, sentence) in swarm::families() {
-        let envelope = if in_envelope { "yes" } else { "no: list it in `families`" };
+        let envelope = if in_envelope { "yes" } else { "no: list it in `with`" };
         page.push_str(&format!("| `{name}` | {envelope} | {sentence} |\n"));
     }
 }

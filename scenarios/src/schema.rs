@@ -274,8 +274,14 @@ fn fault(generator: &mut SchemaGenerator) -> Value {
     fault["oneOf"] = json!(kinds.as_slice());
     let when = ["at", "every", "on"].map(|key| json!({ "required": [key] }));
     fault["allOf"] = json!([{ "anyOf": when }]);
-    let dies = json!({ "anyOf": [{ "required": ["crash"] }, { "required": ["power_off"] }, { "required": ["wipe"] }] });
-    fault["dependentSchemas"] = json!({ "restart_after": dies });
+    let any_of = |kinds: &[&str]| {
+        let required: Vec<Value> = kinds.iter().map(|kind| json!({ "required": [kind] })).collect();
+        json!({ "anyOf": required })
+    };
+    fault["dependentSchemas"] = json!({
+        "restart_after": any_of(&crate::language::FATAL_KINDS),
+        "grace": any_of(&["stop", "rolling_restart"]),
+    });
     fault
 }
 

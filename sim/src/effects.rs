@@ -225,8 +225,8 @@ impl<'a, P: Protocol> Effects<'a, P> {
     pub fn role_of(&self, node: NodeId) -> P::Role {
         self.roles[node.index()]
     }
-    /// This node's monotonic clock, which drives its timers. It may drift, and it stops while the
-    /// node is paused.
+    /// This node's monotonic clock, which drives its timers. It may drift, and it stops during
+    /// a `pause` fault, though not during a `freeze`.
     pub fn now(&self) -> LocalTime {
         self.now
     }
@@ -327,7 +327,8 @@ impl<'a, P: Protocol> Effects<'a, P> {
     }
     /// Exits the process after this step's other effects are applied. As in a crash, memory and
     /// unsynced writes are lost. The node stays down until a `restart` fault or the scenario's
-    /// supervisor restarts it.
+    /// supervisor restarts it. After [`Protocol::stop`], this completes the shutdown instead, and
+    /// no write is lost.
     pub fn exit(&mut self, reason: &'static str) {
         self.record(Effect::Exit(reason), false);
     }

@@ -364,6 +364,26 @@ pub trait Protocol: Sized + Debug + 'static {
     /// the node is paused or busy. It is never called if connections are disabled.
     fn connection(&mut self, _peer: NodeId, _event: ConnectionEvent, _fx: &mut Effects<'_, Self>) {}
 
+    /// Handles the SIGTERM of a `stop` fault or a rolling restart. The node can hand over its work,
+    /// and keeps receiving inputs until it calls [`Effects::exit`] or its grace period ends. By
+    /// default, it exits at once.
+    fn stop(&mut self, fx: &mut Effects<'_, Self>) {
+        fx.exit("SIGTERM");
+    }
+
+    /// Whether the node has recovered, so that a rolling restart may stop the next one. By default,
+    /// any running node is healthy.
+    fn is_healthy(&self) -> bool {
+        true
+    }
+
+    /// Returns the records that a node keeps in its own state to model the operating system's page
+    /// cache. They are appended to its disk when the process is killed or stopped. Records already
+    /// passed to [`Effects::append`] survive that without this method.
+    fn page_cache(&self) -> Vec<Self::Record> {
+        Vec::new()
+    }
+
     /// Returns a timer that fires at once if a message from this node is dropped because the
     /// receiver is unreachable: it is partitioned, or it is down and does not refuse. `kind` and
     /// `quote` are as in [`Input::Refused`]. Random loss, connections and scripts fire no timer.

@@ -5,7 +5,7 @@
 //! metric that it does not measure.
 
 use crate::catalog::open;
-use crate::plan::{DiskFault, Fault, Plan, Target};
+use crate::plan::{Connections, DiskFault, Fault, Plan, Target};
 use crate::protocol::{Protocol, Role};
 
 /// A part of the environment that only some protocols use.
@@ -52,6 +52,7 @@ pub struct Uses {
     hints: [Option<&'static str>; FEATURES],
     /// The values of `Standing::rank` that make a node the leader.
     pub(crate) leader_ranks: &'static [&'static str],
+    has_linux_tcp: bool,
 }
 
 /// Roles after the 64th share a bit.
@@ -85,6 +86,13 @@ impl Uses {
         Uses { leader_ranks: ranks, ..self.with(Feature::Leader) }
     }
 
+    /// Makes [`Connections::linux`] the default of a scenario's connection timeouts. Use it for a
+    /// product that relies on its own timeouts. Only the declaration for the default settings counts.
+    #[must_use]
+    pub fn linux_tcp(self) -> Uses {
+        Uses { has_linux_tcp: true, ..self }
+    }
+
     /// Tells users who configure an unused feature what to set instead.
     #[must_use]
     pub fn hint(mut self, feature: Feature, help: &'static str) -> Uses {
@@ -114,6 +122,11 @@ impl Uses {
     /// Whether a role, given by its index, uses a feature.
     pub fn has_on(&self, feature: Feature, role: usize) -> bool {
         self.roles[feature as usize] & bit(role) != 0
+    }
+
+    /// The connection settings of a scenario that sets none.
+    pub fn connections(&self) -> Connections {
+        if self.has_linux_tcp { Connections::linux() } else { Connections::default() }
     }
 
     /// The feature that a fault needs and that none of its possible targets uses.

@@ -100,7 +100,7 @@ fn flags(detail: &Detail) -> u64 {
         Detail::Drop { reason: ReceiverDown | HostDown | ProcessDown, .. } => RECEIVER_DOWN,
         Detail::Drop { reason: Partition, .. } => CUT_OFF,
         Detail::FaultBegins(scope) => match scope.kind {
-            FaultType::Partition | FaultType::CrashLoop => OUTAGE,
+            FaultType::Partition | FaultType::CrashLoop | FaultType::RollingRestart => OUTAGE,
             _ => 0,
         },
         Detail::FaultEnds(_) => ENDS,
@@ -109,6 +109,7 @@ fn flags(detail: &Detail) -> u64 {
                 OUTAGE | LOSES_WRITES
             }
             NodeFault::Crash(_) | NodeFault::Exit(_) | NodeFault::Pause => OUTAGE,
+            NodeFault::Kill | NodeFault::Stop | NodeFault::Freeze => OUTAGE,
             NodeFault::Resume | NodeFault::Unclog => ENDS,
             NodeFault::Wipe(_) => OUTAGE | DAMAGES_DISK,
             NodeFault::BitRot(_) | NodeFault::MisdirectedWrite => DAMAGES_DISK,

@@ -30,7 +30,7 @@ pub(crate) fn fault_after_end(site: Site, duration: Span) -> Finding {
 pub(crate) fn lasting_crash(site: Site, kind: &str, span: Span) -> Finding {
     let finding =
         Finding::error(site, format!("`for` cannot be used with `{kind}`, which is instantaneous"));
-    if matches!(kind, "crash" | "power_off" | "wipe") {
+    if crate::language::FATAL_KINDS.contains(&kind) {
         return finding.help(format!("use restart_after = \"{span}\" to restart the process"));
     }
     finding.help("remove `for`")
@@ -41,7 +41,15 @@ pub(crate) fn restart_after_without_crash(site: Site, kind: &str) -> Finding {
         site,
         format!("`restart_after` applies to crashes and cannot be used with `{kind}`"),
     )
-    .help("use `for` to set the duration of this fault")
+    .help(match kind {
+        "rolling_restart" => "use `down` in the `rolling_restart` table",
+        _ => "use `for` to set the duration of this fault",
+    })
+}
+
+pub(crate) fn grace_without_stop(site: Site, kind: &str) -> Finding {
+    Finding::error(site, format!("`grace` cannot be used with `{kind}`"))
+        .help("use it with `stop` or `rolling_restart`, which send SIGTERM")
 }
 
 pub(crate) fn fault_of_no_length(site: Site) -> Finding {

@@ -236,6 +236,9 @@ impl TaskTable {
 const FAULTS: &[&str] = &[
     "crash",
     "power_off",
+    "kill",
+    "stop",
+    "freeze",
     "restart",
     "wipe",
     "pause",

@@ -11,17 +11,21 @@ use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{Error, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 
-use super::machines::{ClockDrift, ClockShift, CrashLoop, Fire, Slow};
+use super::machines::{ClockDrift, ClockShift, CrashLoop, Fire, RollingRestart, Slow};
 use super::network::BurstTable;
 use crate::amounts::Bandwidth;
 use crate::values::Names;
 
 /// The `[[fault]]` keys that select a fault type.
-pub(crate) const FAULT_KINDS: [&str; 33] = [
+pub(crate) const FAULT_KINDS: [&str; 37] = [
     "crash",
     "power_off",
+    "kill",
+    "stop",
     "restart",
+    "rolling_restart",
     "pause",
+    "freeze",
     "partition",
     "one_way",
     "isolate",
@@ -57,8 +61,21 @@ pub(crate) const FAULT_KINDS: [&str; 33] = [
 pub(crate) const ONE_PLACE_KEYS: [&str; 3] = ["from", "to", "between"];
 
 /// Instantaneous fault types.
-pub(crate) const INSTANT_KINDS: [&str; 8] =
-    ["crash", "power_off", "restart", "clock_jump", "fire", "bit_rot", "misdirected_write", "wipe"];
+pub(crate) const INSTANT_KINDS: [&str; 10] = [
+    "crash",
+    "power_off",
+    "kill",
+    "stop",
+    "restart",
+    "clock_jump",
+    "fire",
+    "bit_rot",
+    "misdirected_write",
+    "wipe",
+];
+
+/// The fault types that end a process, and accept `restart_after`.
+pub(crate) const FATAL_KINDS: [&str; 5] = ["crash", "power_off", "kill", "stop", "wipe"];
 
 /// A fault to inject: its timing, its duration and exactly one fault type.
 ///
@@ -104,8 +121,8 @@ pub(crate) struct FaultTable {
     #[schemars(extend("default" = false))]
     pub(crate) optional: Option<bool>,
     /// Duration of the fault. By default, it lasts until `heal` or the end of the run. Not allowed
-    /// with the instantaneous faults `crash`, `power_off`, `restart`, `clock_jump`, `fire`,
-    /// `bit_rot`, `misdirected_write` and `wipe`.
+    /// with the instantaneous faults `crash`, `power_off`, `kill`, `stop`, `restart`,
+    /// `clock_jump`, `fire`, `bit_rot`, `misdirected_write` and `wipe`.
     #[serde(rename = "for")]
     #[schemars(extend("x-range" = "above 0"))]
     pub(crate) lasts: Option<Span>,
@@ -118,9 +135,28 @@ pub(crate) struct FaultTable {
     /// `[network] refuse`. `restart_after` restarts both host and process. Not simulated: other
     /// processes on the host.
     pub(crate) power_off: Option<Names>,
-    /// Delay before the affected processes restart after a `crash`, `power_off` or `wipe`. By
-    /// default, they stay down.
+    /// Kills processes with SIGKILL. They lose their memory, but their writes survive in the page
+    /// cache. The host resets their connections and refuses messages, even without
+    /// `[network] refuse`. Use `restart_after` to restart them. Not simulated: losing the page cache
+    /// while the process is down.
+    pub(crate) kill: Option<Names>,
+    /// Sends processes SIGTERM. A protocol with a graceful shutdown hands over its work and then
+    /// exits; any other exits at once. The rest is as for `kill`, and `restart_after` counts from
+    /// the exit. Not simulated: the time that a runtime takes to exit.
+    pub(crate) stop: Option<Names>,
+    /// With `stop` or `rolling_restart`, the time after which a process that has not exited is
+    /// killed. `"0s"` kills it without SIGTERM.
+    #[schemars(extend("default" = "30s"))]
+    pub(crate) grace: Option<Span>,
+    /// Delay before the affected processes restart after a `crash`, `power_off`, `kill`, `stop` or
+    /// `wipe`. By default, they stay down.
     pub(crate) restart_after: Option<Span>,
+    /// Stops and restarts processes one at a time, in order: `{ nodes = "servers", down = "2s" }`.
+    /// Before each stop, it waits until all targets are healthy and the protocol has its quorum,
+    /// checking every 100 ms. `metric.rolling_restarts` counts those that finished, and one that
+    /// is unfinished at the end causes a warning. `for` and `heal` cancel it. Not simulated:
+    /// restarting several nodes at once, or with new settings.
+    pub(crate) rolling_restart: Option<RollingRestart>,
     /// Restarts stopped processes from their disks. This is a repair, so it is also allowed after
     /// `heal`. Not simulated: restarting a running process.
     pub(crate) restart: Option<Names>,
@@ -128,6 +164,10 @@ pub(crate) struct FaultTable {
     /// syncs continue. Overlapping pauses last until the last one ends; a crash ends them all. Not
     /// simulated: pausing only some threads of a process.
     pub(crate) pause: Option<Names>,
+    /// Freezes processes, like SIGSTOP or a garbage collection pause. Unlike with `pause`, their
+    /// clocks keep running. Afterwards, a process handles its queued messages, and then its overdue
+    /// timers. Not simulated: freezing only some threads of a process.
+    pub(crate) freeze: Option<Names>,
     /// Splits the network into groups that cannot communicate: `[["n1", "n2"], ["n3"]]`. Nodes in
     /// no group can reach all nodes. Messages in flight are still delivered. Not simulated: partial
     /// loss between groups (use `loss` with `from` and `to`).

@@ -30,6 +30,23 @@ pub(crate) struct CrashLoop {
     pub(crate) down: Law,
 }
 
+/// Parameters of a `rolling_restart` fault.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct RollingRestart {
+    /// Target nodes.
+    pub(crate) nodes: Names,
+    /// Time from each exit to the restart.
+    #[schemars(extend("default" = "1s"))]
+    pub(crate) down: Option<Law>,
+    /// Time from one node's recovery to the next stop.
+    #[schemars(extend("default" = "0s"))]
+    pub(crate) wait: Option<Law>,
+    /// If false, a node counts as recovered as soon as its process has started.
+    #[schemars(extend("default" = true))]
+    pub(crate) wait_for_health: Option<bool>,
+}
+
 /// Parameters of a `clock_jump` or `clock_offset` fault.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]

@@ -27,8 +27,8 @@ pub(crate) use clock::ClockTable;
 pub(crate) use disk::{DiskTable, LimitsTable, SupervisorTable};
 pub(crate) use expect::ExpectTable;
 pub(crate) use fault::{
-    BitRot, ClogEnds, DiskSlow, FAULT_KINDS, FaultTable, INSTANT_KINDS, ONE_PLACE_KEYS, OnTable,
-    OneWay,
+    BitRot, ClogEnds, DiskSlow, FATAL_KINDS, FAULT_KINDS, FaultTable, INSTANT_KINDS,
+    ONE_PLACE_KEYS, OnTable, OneWay,
 };
 pub(crate) use machines::{ClockDrift, ClockShift, CrashLoop, Fire, Slow};
 pub(crate) use network::{

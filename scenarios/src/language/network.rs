@@ -59,7 +59,7 @@ pub(crate) struct NetworkTable {
     /// into delay. Defaults to true if the protocol uses connections, or if `keepalive` or a
     /// timeout is set in this table.
     pub(crate) connections: Option<bool>,
-    /// Time limit of a connection handshake.
+    /// Time limit of a connection handshake. With Linux's TCP defaults, as in `kafka`, 127s.
     #[schemars(extend("default" = "3s", "x-range" = "1ms or more"))]
     pub(crate) connect_timeout: Option<Span>,
     /// Closes a connection that carries no message for this long. Disabled by default.
@@ -70,14 +70,14 @@ pub(crate) struct NetworkTable {
     #[schemars(extend("x-range" = "1ms or more"))]
     pub(crate) keepalive: Option<Span>,
     /// Aborts a connection whose outstanding data gets no acknowledgement for this long, like
-    /// `TCP_USER_TIMEOUT`.
+    /// `TCP_USER_TIMEOUT`. With Linux's TCP defaults, 924.6s.
     #[schemars(extend("default" = "30s", "x-range" = "1ms or more"))]
     pub(crate) user_timeout: Option<Span>,
     /// First retransmission timeout of a connection, in addition to the round-trip time. It doubles
     /// after each failure.
     #[schemars(extend("default" = "200ms", "x-range" = "1ms or more"))]
     pub(crate) retransmit_timeout: Option<Span>,
-    /// Limit of the retransmission backoff.
+    /// Limit of the retransmission backoff. With Linux's TCP defaults, 120s.
     #[schemars(extend("default" = "1s", "x-range" = "1ms or more"))]
     pub(crate) max_retransmit_timeout: Option<Span>,
 }

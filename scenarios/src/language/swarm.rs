@@ -18,12 +18,14 @@ use crate::values::Names;
 pub(crate) struct SwarmTable {
     /// Relative weights for choosing a profile.
     pub(crate) profiles: Option<Profiles>,
-    /// Fault families to choose from. Defaults to all those that a quorum protocol must tolerate.
+    /// Fault families to choose from. Defaults to those that the fault reference lists as eligible.
     pub(crate) families: Option<Names>,
+    /// Fault families to add, such as `["kill", "stop", "freeze", "rolling-restart"]`.
+    pub(crate) with: Option<Names>,
     /// Fault families to exclude.
     pub(crate) without: Option<Names>,
-    /// Cluster roles that the `crash`, `pause` and `partition` families also target, such as
-    /// `["clients"]`. The protocol's first role is always targeted.
+    /// Cluster roles that the `crash`, `kill`, `stop`, `pause`, `freeze` and `partition` families
+    /// also target, such as `["clients"]`. The protocol's first role is always targeted.
     pub(crate) roles: Option<Names>,
     /// Possible node counts for the protocol's first role, chosen uniformly.
     #[schemars(extend("default" = [1, 2, 3, 4, 5, 6, 7]))]

@@ -69,7 +69,7 @@ pub(crate) fn plan<'c>(
     let ends_on = top.as_ref().and_then(|top| top.ends_on.as_ref());
     let ends_on = ends_on.map(|on| setting.and_then(|setting| faults::ending(desk, setting, on)));
     let mut optional = Vec::new();
-    let faults = faults::faults(desk, setting, &mut optional);
+    let faults = faults::faults(desk, setting, &mut optional, &mut settings);
     let nodes = cast.as_ref().map_or(&[][..], |cast| &cast.nodes);
     let expectations =
         expectations::expectations(desk, expectations::Setting { entry, nodes }, duration);

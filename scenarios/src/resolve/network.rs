@@ -33,7 +33,7 @@ pub(super) fn network(
     let topology = topology::topology(desk, cast);
     let table = table?;
     settings.drop_in_flight = table.drop_in_flight.unwrap_or(false);
-    settings.connections = connections(desk, &path, &table);
+    settings.connections = connections(desk, entry, &path, &table);
     let wire = wire(desk, &path, (table.bandwidth, table.queue, table.sharing));
     Some(Network {
         latency: law(desk, &path.key("latency"), table.latency)
@@ -50,8 +50,13 @@ pub(super) fn network(
     })
 }
 
-fn connections(desk: &mut Desk<'_>, at: &Path, table: &NetworkTable) -> Connections {
-    let mut settings = Connections::default();
+fn connections(
+    desk: &mut Desk<'_>,
+    entry: Option<&Entry>,
+    at: &Path,
+    table: &NetworkTable,
+) -> Connections {
+    let mut settings = entry.and_then(Entry::default_uses).unwrap_or_default().connections();
     settings.enabled = table.connections;
     let mut read = |key: &str, value: Option<Span>| {
         if value? < Connections::MIN_TIMEOUT {

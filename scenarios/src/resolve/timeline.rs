@@ -51,7 +51,10 @@ pub(super) fn check(desk: &mut Desk<'_>, cast: &Cast, faults: &[Written]) {
             node.take_if(|down| down.until.is_some_and(|until| until <= at));
         }
         match &fault.planned.fault {
-            Fault::Crash(Target::Nodes(nodes)) => crash(desk, cast, fault, nodes, &mut down),
+            // Only the run knows when a process exits after SIGTERM.
+            Fault::Crash(Target::Nodes(nodes)) if fault.kind != "stop" => {
+                crash(desk, cast, fault, nodes, &mut down);
+            }
             Fault::Crash(_) | Fault::PowerOff(_) | Fault::CrashLoop { .. } | Fault::Disk { .. } => {
                 uncertain = true;
             }
@@ -73,7 +76,7 @@ fn crash(
     nodes: &[NodeId],
     down: &mut [Option<Down>],
 ) {
-    let path = fault.at.key("crash");
+    let path = fault.at.key(fault.kind);
     let Some(since) = certain(fault) else { return };
     let until = fault.planned.lasts.and_then(|lasts| since.0.checked_add(lasts.0)).map(SimTime);
     for (index, node) in nodes.iter().enumerate() {
@@ -115,7 +118,7 @@ fn pause(
     nodes: &[NodeId],
     down: &[Option<Down>],
 ) {
-    let path = fault.at.key("pause");
+    let path = fault.at.key(fault.kind);
     for (index, node) in nodes.iter().enumerate() {
         if let Some(earlier) = &down[node.index()] {
             let site = desk.site(&path.item(index));

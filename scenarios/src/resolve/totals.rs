@@ -40,7 +40,7 @@ pub(super) fn workload(desk: &mut Desk<'_>, workload: &Workload, duration: Span)
 }
 
 /// Checks how often the fault at `path` is expected to occur before `end`.
-pub(super) fn fault(desk: &mut Desk<'_>, path: &Path, fault: &PlannedFault, end: Span) {
+pub(super) fn fault(desk: &mut Desk<'_>, path: &Path, kind: &str, fault: &PlannedFault, end: Span) {
     // The engine rounds shorter intervals up to a microsecond.
     let interval = |law: &Law| typical(law).max(1e3);
     let start = match &fault.when {
@@ -54,7 +54,7 @@ pub(super) fn fault(desk: &mut Desk<'_>, path: &Path, fault: &PlannedFault, end:
             start
         }
     };
-    if let Fault::CrashLoop { up, down, .. } = &fault.fault {
+    if let (Fault::CrashLoop { up, down, .. }, "crash_loop") = (&fault.fault, kind) {
         let lasts = fault.lasts.map_or(f64::INFINITY, |lasts| lasts.0 as f64);
         let count =
             active_nanos(desk, start, None, end).min(lasts) / (interval(up) + interval(down));

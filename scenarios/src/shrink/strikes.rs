@@ -11,8 +11,9 @@ type Table = Map<String, Value>;
 /// The keys that say when.
 const WHEN: [&str; 6] = ["at", "every", "on", "after", "times", "until"];
 /// Kinds whose value is a table with `nodes`.
-const WITH_NODES: [&str; 8] = [
+const WITH_NODES: [&str; 9] = [
     "slow",
+    "rolling_restart",
     "crash_loop",
     "clock_jump",
     "clock_drift",
@@ -22,8 +23,11 @@ const WITH_NODES: [&str; 8] = [
     "bit_rot",
 ];
 /// Kinds whose value names whom they hit.
-pub(super) const WITH_NAMES: [&str; 14] = [
+pub(super) const WITH_NAMES: [&str; 17] = [
     "crash",
+    "kill",
+    "stop",
+    "freeze",
     "power_off",
     "restart",
     "pause",
@@ -86,7 +90,8 @@ pub(super) fn single(fault: &Table, strike: &Strike, names: &Names<'_>) -> Vec<T
     let behind = u64::from(fault.contains_key("on") && !fault.contains_key("after"));
     let at = strike.from_ns + behind;
     single.insert("at".to_owned(), written(at));
-    for key in ["for", "restart_after"] {
+    // A stop has no end of its own: its restart follows the exit.
+    for key in ["for", "restart_after"].into_iter().filter(|_| !fault.contains_key("stop")) {
         let Some(lasts) = single.get(key).and_then(span) else { continue };
         match strike.to_ns {
             None => single.remove(key),

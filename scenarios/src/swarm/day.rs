@@ -150,6 +150,6 @@ fn table<'a>(day: &'a mut Map<String, Value>, name: &str) -> &'a mut Map<String,
 
 /// Whether a fault may leave processes down that nobody starts again.
 fn leaves_nodes_down(fault: &Value) -> bool {
-    const KINDS: [&str; 4] = ["crash", "power_off", "write_error", "disk_full"];
+    const KINDS: [&str; 6] = ["crash", "power_off", "kill", "stop", "write_error", "disk_full"];
     KINDS.iter().any(|kind| fault.get(kind).is_some()) && fault.get("restart_after").is_none()
 }

@@ -74,7 +74,7 @@ pub(super) struct Family {
     pub(super) name: &'static str,
     /// Key of the family's random stream. Changing it changes the generated scenarios.
     pub(super) number: u32,
-    /// Whether a protocol with quorums has to survive it.
+    /// Whether a swarm uses it by default. New families are opt-in, so that seeds keep their runs.
     pub(super) in_envelope: bool,
     pub(super) draw: Draw,
     /// What is drawn, for people.
@@ -93,6 +93,10 @@ pub(crate) fn families() -> impl Iterator<Item = (&'static str, bool, &'static s
 
 const fn family(name: &'static str, number: u32, draw: Draw, sentence: &'static str) -> Family {
     Family { name, number, in_envelope: true, draw, sentence }
+}
+
+const fn opt_in(family: Family) -> Family {
+    Family { in_envelope: false, ..family }
 }
 
 /// All of them; a new one takes the next number.
@@ -144,10 +148,11 @@ pub(super) static FAMILIES: &[Family] = &[
     family("fire", 25, fire, "timers fire early"),
     family("order", 26, order, "links deliver messages in FIFO order"),
     family("refuse", 27, refuse, "hosts refuse messages for stopped processes"),
-    Family {
-        in_envelope: false,
-        ..family("wipe", 28, wipe, "nodes lose their disks but keep their identity")
-    },
+    opt_in(family("wipe", 28, wipe, "nodes lose their disks but keep their identity")),
+    opt_in(family("kill", 29, kill, "one node, a minority, the leader or all nodes are killed")),
+    opt_in(family("stop", 30, stop, "one node, a minority or the leader receives SIGTERM")),
+    opt_in(family("freeze", 31, freeze, "one node, a minority or the leader is frozen")),
+    opt_in(family("rolling-restart", 32, rolling_restart, "all nodes restart, one at a time")),
 ];
 
 fn loss(dice: &mut Dice, _: &Setting, draft: &mut Draft) {
@@ -283,6 +288,39 @@ fn pause(dice: &mut Dice, setting: &Setting, draft: &mut Draft) {
     let who = setting.somebody(dice);
     let (every, lasts) = (setting.gaps(dice), setting.lasts(dice));
     draft.fault(json!({ "every": every, "for": lasts, "pause": who }));
+}
+
+fn kill(dice: &mut Dice, setting: &Setting, draft: &mut Draft) {
+    let down = text(dice.span(Span::millis(1), Span(setting.heal.0 / 4)));
+    let who = if dice.percent(20) { setting.first_role() } else { setting.somebody(dice) };
+    draft.fault(json!({ "every": setting.gaps(dice), "restart_after": down, "kill": who }));
+}
+
+/// A grace period that ends soon after `heal` at the latest.
+pub(super) fn grace(dice: &mut Dice, setting: &Setting) -> Value {
+    text(dice.span(Span::millis(10), Span(setting.heal.0 / 4)))
+}
+
+fn stop(dice: &mut Dice, setting: &Setting, draft: &mut Draft) {
+    let down = text(dice.span(Span::millis(1), Span(setting.heal.0 / 8)));
+    let (who, every, grace) = (setting.somebody(dice), setting.gaps(dice), grace(dice, setting));
+    draft.fault(json!({ "every": every, "restart_after": down, "grace": grace, "stop": who }));
+}
+
+fn freeze(dice: &mut Dice, setting: &Setting, draft: &mut Draft) {
+    let who = setting.somebody(dice);
+    let (every, lasts) = (setting.gaps(dice), setting.lasts(dice));
+    draft.fault(json!({ "every": every, "for": lasts, "freeze": who }));
+}
+
+fn rolling_restart(dice: &mut Dice, setting: &Setting, draft: &mut Draft) {
+    let rollout = json!({
+        "nodes": setting.first_role(),
+        "down": text(dice.span(Span::millis(1), Span(setting.heal.0 / 8))),
+        "wait_for_health": dice.percent(70),
+    });
+    let (at, grace) = (setting.lasts(dice), grace(dice, setting));
+    draft.fault(json!({ "at": at, "grace": grace, "rolling_restart": rollout }));
 }
 
 fn slow(dice: &mut Dice, setting: &Setting, draft: &mut Draft) {

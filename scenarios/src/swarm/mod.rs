@@ -154,7 +154,16 @@ impl Swarm {
             None => Some(Vec::new()),
             Some(names) => families_of(desk, names, &path.key("without")),
         };
-        let (mut families, without) = (families?, without?);
+        let with = match &table.with {
+            None => Some(Vec::new()),
+            Some(names) => families_of(desk, names, &path.key("with")),
+        };
+        let (mut families, without): (Vec<&Family>, _) = (families?, without?);
+        for family in with? {
+            if !families.iter().any(|other| other.name == family.name) {
+                families.push(family);
+            }
+        }
         families.retain(|family| !without.iter().any(|other| other.name == family.name));
         let sizes = table.sizes.unwrap_or_else(|| (1..=7).collect());
         if sizes.is_empty() || sizes.iter().any(|size| !(1..=100).contains(size)) {

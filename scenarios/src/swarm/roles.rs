@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::SUBJECT_ROLES;
 use super::dice::Dice;
-use super::families::{Family, Setting};
+use super::families::{Family, Setting, grace};
 use crate::read::Desk;
 use crate::report::Finding;
 use crate::resolve::each;
@@ -48,8 +48,8 @@ impl Roles {
     pub(super) fn faults(&self, family: &Family, seed: u64, setting: &Setting) -> Vec<Value> {
         let (kind, length) = match family.name {
             _ if self.0.is_empty() => return Vec::new(),
-            "crash" => ("crash", "restart_after"),
-            "pause" => ("pause", "for"),
+            "crash" | "kill" | "stop" => (family.name, "restart_after"),
+            "pause" | "freeze" => (family.name, "for"),
             "partition" => ("isolate", "for"),
             _ => return Vec::new(),
         };
@@ -59,7 +59,11 @@ impl Roles {
             for _ in 0..random.of_these(&[0, 1, 1, 2]).min(nodes.len()) {
                 let node = &nodes[random.stream().index(nodes.len())];
                 let (every, lasts) = (setting.gaps(random), setting.lasts(random));
-                faults.push(json!({ "every": every, length: lasts, kind: node }));
+                let mut fault = json!({ "every": every, length: lasts, kind: node });
+                if kind == "stop" {
+                    fault["grace"] = grace(random, setting);
+                }
+                faults.push(fault);
             }
         }
         faults

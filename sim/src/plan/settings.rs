@@ -1,7 +1,8 @@
-//! Plan settings for connections and processing cost.
+//! Plan settings for connections, processing cost and process faults.
 
 use std::collections::BTreeMap;
 
+use super::ProcessFault;
 use crate::law::Law;
 use crate::time::Span;
 
@@ -17,6 +18,9 @@ pub struct Settings {
     pub cpu: Cpu,
     /// Replacements for `cpu`, by node name.
     pub node_cpus: BTreeMap<String, Cpu>,
+    /// The faults that are a `kill`, `stop`, `freeze` or rolling restart, by their index in
+    /// [`Plan::faults`](super::Plan::faults). Update the keys when you remove or insert a fault.
+    pub process_faults: BTreeMap<usize, ProcessFault>,
 }
 
 /// Settings of the TCP-like transport.
@@ -42,6 +46,17 @@ pub struct Connections {
 impl Connections {
     /// The shortest interval between keepalive probes or retransmission timeouts.
     pub const MIN_TIMEOUT: Span = Span::millis(1);
+
+    /// The defaults of Linux, which gives up after 6 retries of a SYN (`tcp_syn_retries`) and 15 of
+    /// data (`tcp_retries2`).
+    pub fn linux() -> Connections {
+        Connections {
+            connect_timeout: Span::secs(127),
+            user_timeout: Span::millis(924_600),
+            max_retransmit_timeout: Span::secs(120),
+            ..Connections::default()
+        }
+    }
 }
 
 impl Default for Connections {

@@ -42,6 +42,10 @@ impl<P: Protocol> State for P {
         Protocol::standing(self)
     }
 
+    fn is_healthy(&self) -> bool {
+        Protocol::is_healthy(self)
+    }
+
     #[inline(always)]
     fn view(&self, view: &mut View) {
         Protocol::view(self, view);
@@ -165,9 +169,17 @@ impl<P: Protocol> Host<P> for Direct<'_, P> {
                 state.connection(peer, event, fx);
                 return Protocol::standing(state);
             }
+            Input::Stop => {
+                state.stop(fx);
+                return Protocol::standing(state);
+            }
         };
         state.step(input, fx);
         Protocol::standing(state)
+    }
+
+    fn page_cache(&self, state: &P) -> Vec<P::Record> {
+        state.page_cache()
     }
 
     fn begin_call(

@@ -45,6 +45,7 @@ impl<'a> dyn Engine<'a> + '_ {
 
     /// The disk of a node that is down is emptied.
     pub(super) fn wipe(&mut self, id: NodeId) {
+        self.lose_unsynced_writes(id);
         let records = self.node_mut(id).disk_mut().wipe();
         self.world_mut().digest(Tag::Damage, u64::from(id.0), 2, records as u64);
         self.world_mut().count("disks_wiped", 1);

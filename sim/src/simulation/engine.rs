@@ -62,9 +62,14 @@ pub(crate) trait Engine<'a> {
 
     /// Starts a node's process, for the first time or again.
     fn boot(&mut self, id: NodeId);
-    /// Takes away what a process had in its memory, its timers, and what its disk had not made durable;
-    /// gives back how many writes that were.
-    fn forget_process(&mut self, id: NodeId) -> u64;
+    /// Discards a process's memory and timers, and the effects that wait for its disk.
+    fn forget_process(&mut self, id: NodeId);
+    /// Passes the writes in [`Protocol::page_cache`](crate::protocol::Protocol::page_cache) to the disk.
+    fn write_page_cache(&mut self, id: NodeId);
+    /// Discards the writes that are not durable, and returns their number.
+    fn lose_unsynced_writes(&mut self, id: NodeId) -> u64;
+    /// Passes SIGTERM to a node.
+    fn terminate(&mut self, id: NodeId);
     /// Applications that wait for a node can not know what became of their calls.
     fn abandon_calls(&mut self, id: NodeId);
     /// A node that goes on takes what came meanwhile, in order.
@@ -136,10 +141,14 @@ pub(crate) trait Actor {
     /// How often it booted before.
     fn incarnation(&self) -> u64;
     fn standing(&self) -> Standing;
+    /// Whether it is running and reports that it has recovered.
+    fn is_healthy(&self) -> bool;
     /// Since when it stands still.
     fn paused(&self) -> Option<SimTime>;
     /// It stands still from now on, or goes on.
     fn pause(&mut self, since: Option<SimTime>, now: SimTime);
+    /// Sets whether the monotonic clock of a paused node runs from now on.
+    fn keep_clock_running(&mut self, runs: bool, now: SimTime);
     /// Why an input would have to wait.
     fn waits(&self) -> Option<crate::record::Wait>;
     /// For how long it did not stand still.

@@ -54,6 +54,12 @@ pub(crate) enum Due {
     FaultEnds(u32),
     /// A process that ended itself is started again, unless it was before. With its incarnation.
     StartAgain(NodeId, u64),
+    /// The grace period of a process, given with its incarnation, ends.
+    GraceEnds(NodeId, u64),
+    /// An occurrence of a fault restarts a process that it stopped.
+    RestartStopped(u32, NodeId),
+    /// A rolling restart checks whether it can stop the next process.
+    Rollout(u32),
 }
 
 impl<P: State> Event<P> {
@@ -83,6 +89,8 @@ impl Due {
         match self {
             Due::Synced(id)
             | Due::StartAgain(id, _)
+            | Due::GraceEnds(id, _)
+            | Due::RestartStopped(_, id)
             | Due::Served(id)
             | Due::Started(id)
             | Due::LoopTurns(_, id) => Some(*id),
@@ -94,6 +102,7 @@ impl Due {
             | Due::SocketTimeout(_)
             | Due::Arrival
             | Due::User(_)
+            | Due::Rollout(_)
             | Due::FaultBegins(_)
             | Due::FaultEnds(_) => None,
         }
@@ -115,6 +124,9 @@ impl Due {
             Due::FaultBegins(_) => "a fault begins",
             Due::FaultEnds(_) => "a fault ends",
             Due::StartAgain(..) => "a supervisor restarts a process",
+            Due::GraceEnds(..) => "a grace period ends",
+            Due::RestartStopped(..) => "a stopped process restarts",
+            Due::Rollout(_) => "a rolling restart continues",
         }
     }
 }

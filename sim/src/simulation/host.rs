@@ -31,12 +31,13 @@ pub(crate) trait State: Payloads + Debug + Sized {
 
     fn operation_kind(operation: &Self::Operation) -> usize;
     fn standing(&self) -> Standing;
+    fn is_healthy(&self) -> bool;
     fn view(&self, view: &mut View);
     fn prefetch(&self, from: NodeId, message: &Self::Message);
     fn unreachable_timer(&self, kind: usize, quote: u64) -> Option<Self::Timer>;
 }
 
-/// A protocol's [`Input`](crate::protocol::Input), or a connection event.
+/// A protocol's [`Input`](crate::protocol::Input), a connection event or SIGTERM.
 #[derive(Debug)]
 pub(crate) enum Input<P: State> {
     Message { from: NodeId, body: P::Message },
@@ -45,6 +46,7 @@ pub(crate) enum Input<P: State> {
     Refused { to: NodeId, kind: usize, quote: u64 },
     WriteFailed { lost: u64 },
     Connection(NodeId, ConnectionEvent),
+    Stop,
 }
 
 /// The part of a step's [`Effects`](crate::effects::Effects) that the engine provides.
@@ -88,6 +90,9 @@ pub(crate) trait Host<P: State> {
         context: Context<'_>,
         out: &mut Vec<Recorded<P>>,
     ) -> Standing;
+
+    /// See [`Protocol::page_cache`](crate::protocol::Protocol::page_cache).
+    fn page_cache(&self, state: &P) -> Vec<P::Record>;
 
     /// Builds an operation and adds it to the history. Clients are numbered from 1.
     fn begin_call(&mut self, call: CallId, client: u32, now: SimTime, what: Wish) -> P::Operation;

@@ -134,6 +134,10 @@ impl<'a> dyn Engine<'a> + '_ {
         let calm_since = is_calm.then(|| world.last_fault_end.after(recovery));
         run.warnings.extend(world.ledger.failure_warning(calm_since, world.now));
         let looping = world.faults.exits.values().filter(|exits| **exits >= RESTART_LOOP);
+        run.warn_of("stops_forced", "processes killed at the end of their grace period");
+        if let Some(warning) = self.unfinished_rollout() {
+            run.warn(&warning);
+        }
         run.warn_count("processes in a restart loop", looping.count() as u64);
         for violation in &results.violations {
             match violation.property.as_str() {

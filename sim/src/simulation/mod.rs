@@ -214,6 +214,7 @@ pub(crate) enum Occasion {
     Refusal(NodeId, usize),
     Connection(NodeId, ConnectionEvent),
     WriteFailed,
+    Stop,
 }
 
 /// The bit of a kind of events; the last one stands for all kinds from there on.

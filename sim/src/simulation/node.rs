@@ -46,6 +46,8 @@ pub(crate) struct Node<P: State> {
     pub(crate) sync: Option<Handle>,
     pub(crate) disk_draws: Stream,
     pub(crate) inbox: VecDeque<Input<P>>,
+    /// Whether the monotonic clock runs although the node is paused.
+    is_frozen: bool,
 }
 
 /// What a protocol around another one draws from.
@@ -92,6 +94,7 @@ impl<P: State> Node<P> {
             sync: None,
             timers: Timers::default(),
             inbox: VecDeque::new(),
+            is_frozen: false,
             standing: Standing::NONE,
             picks: Stream::new(seed, Purpose::Pick, owner),
             timer_draws: Stream::new(seed, Purpose::Timer, owner),
@@ -145,11 +148,16 @@ impl<P: State> Node<P> {
         }
     }
 
+    /// The time at which the monotonic clock stopped, if it is not running.
+    #[inline(always)]
+    pub(super) fn clock_stopped(&self) -> Option<SimTime> {
+        self.paused.filter(|_| !self.is_frozen)
+    }
+
     /// This node's monotonic clock: simulated time less the time it stood still, unless it is wrong.
     #[inline(always)]
     pub(crate) fn clock(&self, now: SimTime) -> LocalTime {
-        let now = self.paused.unwrap_or(now);
-        let ran = now.0 - self.stood_still.0;
+        let ran = self.ran(now).0;
         if self.quirks.is_some() { self.wrong_clock(ran) } else { LocalTime(ran) }
     }
 }
@@ -176,9 +184,21 @@ impl<P: State> Actor for Node<P> {
     }
 
     fn pause(&mut self, since: Option<SimTime>, now: SimTime) {
-        if let Some(since) = std::mem::replace(&mut self.paused, since) {
-            self.stood_still = self.stood_still + now.since(since);
+        if let Some(stopped) = self.clock_stopped() {
+            self.stood_still = self.stood_still + now.since(stopped);
         }
+        (self.paused, self.is_frozen) = (since, false);
+    }
+
+    fn keep_clock_running(&mut self, runs: bool, now: SimTime) {
+        if self.paused.is_some() && self.is_frozen != runs {
+            self.pause(Some(now), now);
+            self.is_frozen = runs;
+        }
+    }
+
+    fn is_healthy(&self) -> bool {
+        self.paused.is_none() && self.state.as_ref().is_some_and(State::is_healthy)
     }
 
     fn waits(&self) -> Option<Wait> {

@@ -329,9 +329,9 @@ impl<'a> dyn Engine<'a> + '_ {
     /// A copy arrives where nobody is.
     #[cold]
     pub(super) fn arrive_at_nobody(&mut self, at: Address, quote: u64) {
-        let is_off = self.is_off(at.to());
+        let (is_off, was_killed) = (self.is_off(at.to()), self.was_killed(at.to()));
         let world = self.world_mut();
-        if world.by_hand || is_off || !world.network.refuses() {
+        if world.by_hand || is_off || !(was_killed || world.network.refuses()) {
             world.messages.dropped.down += 1;
             world.drops(at, 3, DropReason::ReceiverDown);
             return self.report_unreachable(at, quote);

@@ -153,6 +153,8 @@ impl<'a> dyn Engine<'a> + '_ {
             "ring",
             "cut",
             "pause",
+            "freeze",
+            "rolling-restart",
             "loss",
             "latency",
             "burst",

@@ -105,8 +105,9 @@ impl<P: State> Node<P> {
     }
 
     /// For how long the node did not stand still.
+    #[inline(always)]
     pub(super) fn ran(&self, now: SimTime) -> SimTime {
-        SimTime(self.paused.unwrap_or(now).0 - self.stood_still.0)
+        SimTime(self.clock_stopped().unwrap_or(now).0 - self.stood_still.0)
     }
 
     #[cold]

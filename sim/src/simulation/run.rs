@@ -221,6 +221,9 @@ impl<'a> dyn Engine<'a> + '_ {
                 self.world_mut().causes(Causes::strike_is_over);
             }
             Due::StartAgain(id, incarnation) => self.start_again(id, incarnation),
+            Due::GraceEnds(id, incarnation) => self.grace_ends(id, incarnation),
+            Due::RestartStopped(strike, id) => self.restart_stopped(strike as usize, id),
+            Due::Rollout(strike) => self.continue_rollout(strike as usize),
             Due::Synced(_) | Due::Served(_) | Due::Arrival | Due::User(_) => {
                 unreachable!("they happen often, and where the types are known")
             }
@@ -288,6 +291,7 @@ impl<'a> dyn Engine<'a> + '_ {
             }
             Occasion::Call(kind) => format!("on a call of {}", words.operations[kind]),
             Occasion::WriteFailed => "on a failed write".to_owned(),
+            Occasion::Stop => "on SIGTERM".to_owned(),
         };
         let message = format!("{} panicked {what}: {said}", world.name(id));
         self.ends_by("panicked", ViolationKind::Panic, &[id], message);

@@ -94,6 +94,7 @@ impl<P: State> Simulation<'_, P> {
             Input::Refused { to, kind, .. } => Occasion::Refusal(*to, *kind),
             Input::WriteFailed { .. } => Occasion::WriteFailed,
             Input::Connection(peer, event) => Occasion::Connection(*peer, *event),
+            Input::Stop => Occasion::Stop,
         };
         let (state, context) = self.nodes[id.index()].enter(id, self.world.now);
         let state = state.as_mut().expect("the node is up");

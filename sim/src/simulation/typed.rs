@@ -1,5 +1,8 @@
 //! What the engine without types asks of the half that knows them.
 
+use rehearsal_core::sort::CompactSort;
+
+use super::disk::Write;
 use super::engine::{Actor, Engine, Happening};
 use super::event::Due;
 use super::host::{Checker, Host as _, Input, Liveness, State};
@@ -110,7 +113,7 @@ impl<'a, P: State> Engine<'a> for Simulation<'a, P> {
         }
     }
 
-    fn forget_process(&mut self, id: NodeId) -> u64 {
+    fn forget_process(&mut self, id: NodeId) {
         let now = self.world.now;
         self.host.checker_mut().crashed(id, now);
         let node = &mut self.nodes[id.index()];
@@ -118,14 +121,30 @@ impl<'a, P: State> Engine<'a> for Simulation<'a, P> {
         node.pause(None, now);
         node.incarnation += 1;
         node.inbox.clear();
-        let writes = node.disk.crash(now) as u64;
-        if let Some(sync) = node.sync.take() {
-            self.queue.cancel(sync);
-        }
+        node.disk.lose_process(now);
         self.unschedule_timers(id);
         self.nodes[id.index()].timers = Timers::default();
         self.lose_inbox(id);
-        writes
+    }
+
+    fn write_page_cache(&mut self, id: NodeId) {
+        let node = &mut self.nodes[id.index()];
+        for record in node.state.iter().flat_map(|state| self.host.page_cache(state)) {
+            node.disk.hand_over(self.world.now, Write::Append(record));
+        }
+        self.begin_sync(id);
+    }
+
+    fn lose_unsynced_writes(&mut self, id: NodeId) -> u64 {
+        let node = &mut self.nodes[id.index()];
+        if let Some(sync) = node.sync.take() {
+            self.queue.cancel(sync);
+        }
+        node.disk.crash(self.world.now) as u64
+    }
+
+    fn terminate(&mut self, id: NodeId) {
+        self.step(id, Input::Stop);
     }
 
     fn abandon_calls(&mut self, id: NodeId) {
@@ -145,8 +164,14 @@ impl<'a, P: State> Engine<'a> for Simulation<'a, P> {
         let now = self.world.now;
         let node = &mut self.nodes[id.index()];
         // In the order in which they were set: that is how timers of one instant ring.
+        let mut timers = Vec::new();
         for timer in node.timers.in_order() {
-            let rings = node.timers.get_mut(&timer).map_or(LocalTime(0), |armed| armed.rings);
+            timers.push((node.timers.get_mut(&timer).map_or(LocalTime(0), |it| it.rings), timer));
+        }
+        // After a freeze, overdue timers fire in the order of their deadlines.
+        let clock = node.clock(now);
+        timers.compact_sort_by_key(|(rings, _)| clock.min(*rings));
+        for (rings, timer) in timers {
             let scheduled = self.queue.push(node.when(now, rings), Event::Ring(id, timer.clone()));
             node.timers.get_mut(&timer).expect("it is set").scheduled = Some(scheduled);
         }
@@ -189,6 +214,9 @@ impl<'a, P: State> Engine<'a> for Simulation<'a, P> {
     }
 
     fn hear_of_lost_writes(&mut self, id: NodeId, lost: u64) {
+        if !self.nodes[id.index()].is_up() {
+            return self.nodes[id.index()].disk.lose_process(self.world.now);
+        }
         self.discard_synced_output(id);
         self.step(id, Input::WriteFailed { lost });
     }

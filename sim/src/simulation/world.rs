@@ -58,6 +58,8 @@ pub(crate) enum Tag {
     Damage = 35,
     Served = 40,
     Connection = 41,
+    Kill = 42,
+    Terminate = 43,
 }
 
 /// What a protocol calls itself and its kinds.

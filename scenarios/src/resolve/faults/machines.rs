@@ -1,7 +1,9 @@
 //! Faults that hit processors, clocks and timers.
 
 use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::law::Law;
 use rehearsal_sim::plan::Fault;
+use rehearsal_sim::time::Span;
 
 use super::Setting;
 use crate::diagnose;
@@ -11,9 +13,10 @@ use crate::resolve::world::law;
 use crate::tree::Path;
 
 /// The kinds, with how each may look.
-const KINDS: [(&str, &str); 7] = [
+const KINDS: [(&str, &str); 8] = [
     ("slow", "{ nodes = \"leader\", step = \"5ms\" }"),
     ("crash_loop", "{ nodes = \"n2\", up = \"1s\", down = \"200ms\" }"),
+    ("rolling_restart", "{ nodes = \"servers\", down = \"2s\" }"),
     ("clock_jump", "{ nodes = \"n2\", by = \"-5s\" }"),
     ("clock_drift", "{ nodes = \"n2\", by = \"500ppm\" }"),
     ("clock_offset", "{ nodes = \"n2\", by = \"2s\" }"),
@@ -56,6 +59,15 @@ pub(super) fn fault(
             let up = law(desk, &path.key("up"), Some(turns.up.clone()))?;
             let down = law(desk, &path.key("down"), Some(turns.down.clone()))?;
             Some(Fault::CrashLoop { nodes, up, down })
+        }
+        "rolling_restart" => {
+            let rollout = table.rolling_restart.as_ref()?;
+            let nodes = target(desk, &rollout.nodes)?;
+            let mut read = |key, value: &Option<Law>, default| {
+                law(desk, &path.key(key), Some(value.clone().unwrap_or(Law::Constant(default))))
+            };
+            let up = read("wait", &rollout.wait, Span::ZERO)?;
+            Some(Fault::CrashLoop { nodes, up, down: read("down", &rollout.down, Span::secs(1))? })
         }
         "clock_jump" => {
             let jump = table.clock_jump.as_ref()?;

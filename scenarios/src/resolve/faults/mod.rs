@@ -8,7 +8,7 @@ mod when;
 
 use rehearsal_core::sort::CompactSort;
 use rehearsal_sim::catalog::Entry;
-use rehearsal_sim::plan::{Fault, Network, PlannedFault, Target, When};
+use rehearsal_sim::plan::{Fault, Network, PlannedFault, ProcessFault, Settings, Target, When};
 use rehearsal_sim::time::Span;
 
 pub(super) use when::ending;
@@ -16,7 +16,7 @@ pub(super) use when::ending;
 use super::cast::Cast;
 use super::timeline;
 use crate::diagnose;
-use crate::language::{FAULT_KINDS, FaultTable, INSTANT_KINDS};
+use crate::language::{FATAL_KINDS, FAULT_KINDS, FaultTable, INSTANT_KINDS};
 use crate::read::Desk;
 use crate::tree::{Path, Tree};
 use crate::values::Names;
@@ -25,6 +25,9 @@ use crate::values::Names;
 pub(super) struct Written {
     pub(super) planned: PlannedFault,
     pub(super) at: Path,
+    /// The key that selects its type.
+    pub(super) kind: &'static str,
+    pub(super) refinement: Option<ProcessFault>,
     /// Whether every node it hits was called by name: only then is a contradiction a mistake.
     pub(super) by_name: bool,
 }
@@ -44,6 +47,7 @@ pub(super) fn faults(
     desk: &mut Desk<'_>,
     setting: Option<Setting<'_>>,
     optional: &mut Vec<usize>,
+    settings: &mut Settings,
 ) -> Option<Vec<PlannedFault>> {
     let mut written = Vec::new();
     let mut complete = true;
@@ -60,6 +64,8 @@ pub(super) fn faults(
     if let Some(Setting { cast, .. }) = setting {
         timeline::check(desk, cast, &written);
     }
+    let refined = written.iter().enumerate().filter_map(|(at, one)| Some((at, one.refinement?)));
+    settings.process_faults.extend(refined);
     complete.then(|| written.into_iter().map(|fault| fault.planned).collect())
 }
 
@@ -83,9 +89,22 @@ fn one(
         .is_some_and(|names| names.names.iter().all(|name| setting.cast.node(name).is_some()));
     let planned = PlannedFault { when, lasts, fault };
     if let Some(end) = setting.heal.or(setting.duration) {
-        super::totals::fault(desk, at, &planned, end);
+        super::totals::fault(desk, at, kind, &planned, end);
     }
-    Some(Written { planned, at: at.clone(), by_name })
+    Some(Written { planned, at: at.clone(), kind, refinement: refinement(kind, table), by_name })
+}
+
+fn refinement(kind: &str, table: &FaultTable) -> Option<ProcessFault> {
+    let grace = table.grace.unwrap_or(ProcessFault::GRACE);
+    match kind {
+        "kill" => Some(ProcessFault::Kill),
+        "stop" => Some(ProcessFault::Stop { grace }),
+        "freeze" => Some(ProcessFault::Freeze),
+        _ => {
+            let waits_for_health = table.rolling_restart.as_ref()?.wait_for_health.unwrap_or(true);
+            Some(ProcessFault::RollingRestart { grace, waits_for_health })
+        }
+    }
 }
 
 /// Whom a fault means may depend on what triggered it, or on the other groups of a partition: where
@@ -137,7 +156,11 @@ fn lasts(desk: &mut Desk<'_>, at: &Path, kind: &str, table: &FaultTable) -> Opti
         desk.say(diagnose::lasting_crash(desk.key_site(&at.key("for")), kind, span));
         return None;
     }
-    if table.restart_after.is_some() && !matches!(kind, "crash" | "power_off" | "wipe") {
+    if table.grace.is_some() && !matches!(kind, "stop" | "rolling_restart") {
+        desk.say(diagnose::grace_without_stop(desk.key_site(&at.key("grace")), kind));
+        return None;
+    }
+    if table.restart_after.is_some() && !FATAL_KINDS.contains(&kind) {
         let site = desk.key_site(&at.key("restart_after"));
         desk.say(diagnose::restart_after_without_crash(site, kind));
         return None;
@@ -162,6 +185,9 @@ fn fault(
         "crash" => target(&table.crash).map(Fault::Crash),
         "power_off" => target(&table.power_off).map(Fault::PowerOff),
         "pause" => target(&table.pause).map(Fault::Pause),
+        "kill" => target(&table.kill).map(Fault::Crash),
+        "stop" => target(&table.stop).map(Fault::Crash),
+        "freeze" => target(&table.freeze).map(Fault::Pause),
         "restart" => {
             let target = target(&table.restart)?;
             if !matches!(target, Target::Nodes(_)) {
@@ -181,12 +207,13 @@ fn fault(
         "cut" => cuts::cut(desk, setting.network?, path, table.cut.as_deref()?),
         "swizzle" => weather::swizzle(desk, setting, path, table.swizzle.as_ref()?),
         "slow" | "crash_loop" | "clock_jump" | "clock_drift" | "clock_offset" | "clock_freeze"
-        | "fire" => machines::fault(desk, setting, kind, path, table),
+        | "fire" | "rolling_restart" => machines::fault(desk, setting, kind, path, table),
         kind if disks::KINDS.contains(&kind) => disks::fault(desk, setting, kind, path, table),
         kind => weather::weather(desk, setting, at, kind, table),
     }
 }
 
 fn written_names(table: &FaultTable) -> Option<&Names> {
-    table.crash.as_ref().or(table.restart.as_ref()).or(table.pause.as_ref())
+    let FaultTable { crash, kill, stop, restart, pause, freeze, .. } = table;
+    [crash, kill, stop, restart, pause, freeze].into_iter().find_map(Option::as_ref)
 }

@@ -142,7 +142,7 @@ impl<'a> Slice<'a, '_> {
                     row.kind == RowKind::Sync
                 }
                 // The crashes of a crash loop have rows of their own.
-                FaultType::CrashLoop => false,
+                FaultType::CrashLoop | FaultType::RollingRestart => false,
                 _ => self.is_key(row.node),
             });
             let hits_key_node = self.key_nodes.iter().any(|node| is_target(Some(*node)));

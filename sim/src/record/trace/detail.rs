@@ -228,6 +228,14 @@ pub enum NodeFault {
     MisdirectedWrite,
     /// This many records are unreadable during one boot.
     ReadError(u64),
+    /// The process is killed, and its page cache survives.
+    Kill,
+    /// The process receives SIGTERM.
+    Terminate,
+    /// The process exits after SIGTERM.
+    Stop,
+    /// The process is paused while its clocks run.
+    Freeze,
 }
 
 /// What became of the writes that were in progress when a process died.
@@ -297,4 +305,6 @@ pub enum FaultType {
     ClockDrift,
     /// Wall clocks stop.
     ClockFreeze,
+    /// Processes restart one at a time.
+    RollingRestart,
 }

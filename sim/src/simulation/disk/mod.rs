@@ -112,6 +112,13 @@ impl<R, H> Disk<R, H> {
         self.0.as_mut().map_or(0, |drive| drive.crash(now))
     }
 
+    /// Discards the effects that wait for a sync. The pending writes stay, as in a page cache,
+    /// unless they follow a failed sync.
+    pub(crate) fn lose_process(&mut self, now: SimTime) {
+        self.told(now);
+        self.0.iter_mut().for_each(|drive| drive.held.clear());
+    }
+
     pub(super) fn durable(&self) -> &[Survivor<R>] {
         self.0.as_ref().map_or(&[], |drive| &drive.durable)
     }

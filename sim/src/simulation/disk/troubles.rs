@@ -118,6 +118,16 @@ impl<R, H> Disk<R, H> {
         R: Clone,
     {
         let mut read = self.durable().to_vec();
+        // A process that was killed leaves its writes in the page cache.
+        for write in self.pending() {
+            match write {
+                Write::Append(record) => read.push(Survivor::Intact(record.clone())),
+                Write::Truncate { keep } => read.truncate(*keep),
+                Write::Rewrite(records) => {
+                    read = records.iter().cloned().map(Survivor::Intact).collect();
+                }
+            }
+        }
         for (_, draw) in self.troubles().iter().flat_map(|troubles| &troubles.unreadable) {
             let place = usize::try_from(scale(*draw, read.len() as u64)).expect("a place");
             if let Some(record) = read.get_mut(place) {

@@ -125,11 +125,20 @@ impl<P: Protocol> Host<Erased> for Adapter<'_, P> {
             Input::Refused { to, kind, quote } => Input::Refused { to, kind, quote },
             Input::WriteFailed { lost } => Input::WriteFailed { lost },
             Input::Connection(peer, event) => Input::Connection(peer, event),
+            Input::Stop => Input::Stop,
         };
         self.buffer.clear();
         let status = self.direct.step(borrow_mut(&mut *state.0), input, context, &mut self.buffer);
         self.box_effects(out);
         status
+    }
+
+    fn page_cache(&self, state: &Erased) -> Vec<Rc<dyn Value>> {
+        let mut records = Vec::<Rc<dyn Value>>::new();
+        for record in borrow::<P>(&*state.0).page_cache() {
+            records.push(Rc::new(record));
+        }
+        records
     }
 
     fn begin_call(

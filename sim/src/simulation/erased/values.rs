@@ -33,6 +33,7 @@ pub(crate) struct Erased(pub(super) Box<dyn DynState>);
 
 pub(super) trait DynState: Any + Debug {
     fn status(&self) -> Standing;
+    fn has_recovered(&self) -> bool;
     fn describe(&self, view: &mut View);
     fn expect(&self, from: NodeId, message: &AnyMessage);
     fn unreachable(&self, kind: usize, quote: u64) -> Option<AnyTimer>;
@@ -41,6 +42,10 @@ pub(super) trait DynState: Any + Debug {
 impl<P: Protocol> DynState for P {
     fn status(&self) -> Standing {
         Protocol::standing(self)
+    }
+
+    fn has_recovered(&self) -> bool {
+        Protocol::is_healthy(self)
     }
 
     fn describe(&self, view: &mut View) {
@@ -76,6 +81,10 @@ impl State for Erased {
 
     fn standing(&self) -> Standing {
         self.0.status()
+    }
+
+    fn is_healthy(&self) -> bool {
+        self.0.has_recovered()
     }
 
     fn view(&self, view: &mut View) {

@@ -187,6 +187,9 @@ impl<'a> dyn Engine<'a> + '_ {
                 let mut disks = faults.observed.disks.iter().filter(|disk| is_its(disk.strike));
                 (!disks.any(|disk| self.affected(disk, fault))).then_some(unaffected_disk(fault))
             }
+            Fault::CrashLoop { .. } if self.plan().process_fault(index).is_some() => {
+                Some("it restarted no process, because its targets were never all healthy")
+            }
             Fault::CrashLoop { .. } => Some("it crashed no process; make `up` shorter than `for`"),
             Fault::Slow { .. } | Fault::ClockDrift { .. } => Some("its target was down"),
             _ if !is_in_network(fault) => {

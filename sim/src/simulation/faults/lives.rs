@@ -1,7 +1,7 @@
 //! What happens to processes: they die, start again, stand still and go on.
 
 use super::Struck;
-use crate::plan::{Fault, Target};
+use crate::plan::{Fault, ProcessFault, Target};
 use crate::protocol::NodeId;
 use crate::record::{FaultBand, Health, NodeFault, UnsyncedWrites};
 use crate::simulation::causes::Causes;
@@ -52,20 +52,33 @@ impl<'a> dyn Engine<'a> + '_ {
 
     pub(super) fn pause_all(&mut self, strike: usize, target: &Target) -> Option<Struck> {
         let hit = self.resolve_up(target, strike);
+        let is_freeze = self.process_fault(strike) == Some(ProcessFault::Freeze);
+        self.hold(strike, &hit);
         for id in &hit {
             // A node that stands still already does so until the last of its pauses ends.
             if self.node(*id).paused().is_none() {
-                self.pause(*id);
+                self.pause(*id, if is_freeze { NodeFault::Freeze } else { NodeFault::Pause });
             }
+            self.update_paused_clock(*id);
         }
-        self.hold(strike, &hit);
-        self.struck("pause", hit)
+        self.struck(if is_freeze { "freeze" } else { "pause" }, hit)
+    }
+
+    /// The clock of a paused node runs only if all the faults that hold the node are freezes.
+    fn update_paused_clock(&mut self, id: NodeId) {
+        let mut holders = self.faults().held.iter().filter(|(_, held)| held.contains(&id));
+        let runs =
+            holders.all(|(strike, _)| self.process_fault(*strike) == Some(ProcessFault::Freeze));
+        let now = self.now();
+        self.node_mut(id).keep_clock_running(runs, now);
     }
 
     /// The nodes that a pause still holds go on, unless another pause holds them.
     pub(super) fn resume_held(&mut self, held: Vec<NodeId>) {
         for node in held {
-            if !self.faults().held.values().any(|held| held.contains(&node)) {
+            if self.faults().held.values().any(|held| held.contains(&node)) {
+                self.update_paused_clock(node);
+            } else {
                 self.resume(node);
             }
         }
@@ -98,13 +111,20 @@ impl<'a> dyn Engine<'a> + '_ {
         self.let_go(id);
         let leaves_some = self.plan().disk_of(id).leaves_some();
         let remains = if leaves_some { self.remains(id) } else { Remains::default() };
+        let lost = self.lose_unsynced_writes(id);
+        self.end_process(id);
+        UnsyncedWrites { lost, kept: remains.kept, is_torn: remains.torn }
+    }
+
+    /// Discards a process's state, and leaves its disk as it is.
+    pub(super) fn end_process(&mut self, id: NodeId) {
         let world = self.world_mut();
         world.by_node.dies(world.now, id);
-        UnsyncedWrites { lost: self.forget_process(id), kept: remains.kept, is_torn: remains.torn }
+        self.forget_process(id);
     }
 
     /// Tells the world of a death: those who look, and the applications that waited.
-    fn bury(&mut self, id: NodeId) {
+    pub(super) fn bury(&mut self, id: NodeId) {
         let standing = self.node(id).standing();
         let world = self.world_mut();
         world.causes(|causes| causes.harms(id));
@@ -116,6 +136,10 @@ impl<'a> dyn Engine<'a> + '_ {
     /// A process ends itself, for this reason.
     #[cold]
     pub(in crate::simulation) fn exit(&mut self, id: NodeId, reason: &'static str) {
+        if self.faults().stopping.contains_key(&id) {
+            self.world_mut().causes(Causes::comes_from_within);
+            return self.finish_stop(id, NodeFault::Stop);
+        }
         let writes = self.die(id);
         let world = self.world_mut();
         world.digest(Tag::Exit, u64::from(id.0), writes.lost, 0);
@@ -178,12 +202,13 @@ impl<'a> dyn Engine<'a> + '_ {
     }
 
     fn boot_again(&mut self, id: NodeId) {
+        self.faults_mut().killed.remove(&id);
         self.observe_boot(id);
         self.boot(id);
     }
 
-    /// A process stands still: no steps, and its monotonic clock stops.
-    pub(in crate::simulation) fn pause(&mut self, id: NodeId) {
+    /// Pauses a process and its monotonic clock.
+    fn pause(&mut self, id: NodeId, fault: NodeFault) {
         let now = self.now();
         self.node_mut(id).pause(Some(now), now);
         self.unschedule_timers(id);
@@ -193,7 +218,7 @@ impl<'a> dyn Engine<'a> + '_ {
         let world = self.world_mut();
         world.digest(Tag::Pause, u64::from(id.0), 0, 0);
         world.count("pauses", 1);
-        world.trace_fault(id, NodeFault::Pause, "");
+        world.trace_fault(id, fault, "");
         world.causes(|causes| causes.harms(id));
         world.stands(id, Health::Paused, standing);
     }

@@ -8,6 +8,8 @@ mod cuts;
 mod disks;
 mod effects;
 mod lives;
+mod rollouts;
+mod signals;
 mod targets;
 mod weather;
 mod when;
@@ -18,12 +20,14 @@ use rehearsal_core::sorted::{SortedMap, SortedSet};
 use super::engine::Engine;
 use super::event::Due;
 use super::world::Tag;
-use crate::plan::{DiskFault, Fault};
+use crate::plan::{DiskFault, Fault, ProcessFault};
 use crate::protocol::NodeId;
 use crate::record::{self, Detail, FaultBand, FaultScope, FaultType, RowKind, Turn};
 
 pub(super) use effects::Ineffective;
 use effects::Observations;
+use rollouts::Rollout;
+use signals::Stopping;
 pub(crate) use when::FaultLaws;
 use when::{Strike, Triggers};
 use work::CrashLoops;
@@ -40,6 +44,12 @@ pub(crate) struct Faults {
     held: SortedMap<usize, Vec<NodeId>>,
     /// The processes that crash again and again.
     loops: CrashLoops,
+    /// The processes that have received SIGTERM and are still running.
+    stopping: SortedMap<NodeId, Stopping>,
+    /// The processes that are down on a host that is known to be up.
+    killed: SortedSet<NodeId>,
+    /// The rolling restarts in progress, by occurrence.
+    rollouts: SortedMap<usize, Rollout>,
     /// The nodes on whose disks something lasts, by the strike that did it.
     disks_hit: SortedMap<usize, Vec<NodeId>>,
     /// The faults that wait for something to happen.
@@ -118,7 +128,9 @@ impl<'a> dyn Engine<'a> + '_ {
         }
         self.faults_mut().strikes[strike].traced = traced;
         self.open_band(strike, kind, label, &nodes);
-        let lasts_until = planned.lasts.map(|lasts| self.now().after(lasts));
+        // A stop restarts each process separately, counting from its exit.
+        let is_stop = matches!(self.process_fault(strike), Some(ProcessFault::Stop { .. }));
+        let lasts_until = planned.lasts.filter(|_| !is_stop).map(|lasts| self.now().after(lasts));
         let healed = plan.heal.filter(|_| planned.fault.ends_when_the_world_heals());
         if let Some(at) = lasts_until.into_iter().chain(healed).min() {
             let number = u32::try_from(strike).expect("fewer strikes than events");
@@ -128,8 +140,16 @@ impl<'a> dyn Engine<'a> + '_ {
 
     /// Does what a fault does; `None` when it finds nobody.
     fn strike(&mut self, strike: usize, fault: &Fault) -> Option<Struck> {
+        let refinement = self.process_fault(strike);
         match fault {
-            Fault::Crash(target) => self.crash_all(strike, target, "crash"),
+            Fault::Crash(target) => match refinement {
+                Some(ProcessFault::Kill) => self.kill_all(strike, target),
+                Some(ProcessFault::Stop { grace }) => self.stop_all(strike, target, grace),
+                _ => self.crash_all(strike, target, "crash"),
+            },
+            Fault::CrashLoop { nodes, .. } if refinement.is_some() => {
+                self.begin_rollout(strike, nodes)
+            }
             Fault::PowerOff(target) => self.crash_all(strike, target, "power-off"),
             Fault::Restart(target) => self.restart_all(strike, target),
             Fault::Pause(target) => self.pause_all(strike, target),
@@ -183,6 +203,9 @@ impl<'a> dyn Engine<'a> + '_ {
             | Fault::Ring
             | Fault::CutLinks(_) => self.end_weather(strike),
             Fault::Slow { .. } => self.speed_up(strike),
+            Fault::CrashLoop { .. } if self.process_fault(strike).is_some() => {
+                self.end_rollout(strike, held);
+            }
             Fault::CrashLoop { .. } => self.end_loop(strike),
             Fault::ClockDrift { by, .. } => self.drift_back(strike, *by),
             Fault::ClockOffset { by, .. } => self.shift_back(strike, *by),
@@ -191,6 +214,10 @@ impl<'a> dyn Engine<'a> + '_ {
         if let Some((scope, label)) = self.faults_mut().strikes[strike].traced.take() {
             self.world_mut().trace(RowKind::Fault, None, Detail::FaultEnds(scope), &label);
         }
+    }
+
+    fn process_fault(&self, strike: usize) -> Option<ProcessFault> {
+        self.plan().process_fault(self.faults().strikes[strike].fault)
     }
 
     /// What comes after the last fault is judged from here on.
@@ -245,7 +272,16 @@ impl<'a> dyn Engine<'a> + '_ {
             over.extend(is_over.then_some(*strike));
             !held.is_empty()
         });
-        over.into_iter().for_each(|strike| self.close_band(strike));
+        over.extend(self.faults_mut().stopping.remove(&id).map(|stopping| stopping.strike));
+        for strike in over {
+            let Faults { held, stopping, rollouts, .. } = self.faults();
+            let continues = held.contains_key(&strike)
+                || rollouts.contains_key(&strike)
+                || stopping.values().any(|stopping| stopping.strike == strike);
+            if !continues {
+                self.close_band(strike);
+            }
+        }
     }
 
     /// Remembers whom a strike holds from now on.

@@ -120,7 +120,7 @@ impl<'a> dyn Engine<'a> + '_ {
     }
 
     /// The draws of one node in a loop: those of other nodes and other strikes do not move them.
-    fn loop_draws(&self, strike: usize, id: NodeId) -> Stream {
+    pub(super) fn loop_draws(&self, strike: usize, id: NodeId) -> Stream {
         let node = self.world().laws.owners[id.index()].wrapping_add(1).wrapping_mul(0x85EB_CA6B);
         let owner = self.owner_of(strike).wrapping_add(node);
         Stream::new(self.world().seed, Purpose::Loop, owner)

@@ -1,0 +1,109 @@
+//! SIGKILL and SIGTERM: the process ends, while its host and the page cache survive.
+
+use super::Struck;
+use crate::plan::Target;
+use crate::protocol::NodeId;
+use crate::record::NodeFault;
+use crate::simulation::engine::Engine;
+use crate::simulation::event::Due;
+use crate::simulation::world::Tag;
+use crate::time::Span;
+
+/// A process that has received SIGTERM.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Stopping {
+    /// The occurrence of the fault that sent the signal.
+    pub(super) strike: usize,
+    /// The time from the exit to the restart, if there is one.
+    pub(super) down: Option<Span>,
+}
+
+impl<'a> dyn Engine<'a> + '_ {
+    pub(super) fn kill_all(&mut self, strike: usize, target: &Target) -> Option<Struck> {
+        let hit = self.resolve_up(target, strike);
+        for id in &hit {
+            self.world_mut().count("crashes", 1);
+            self.kill(*id, NodeFault::Kill);
+        }
+        self.hold(strike, &hit);
+        self.struck("kill", hit)
+    }
+
+    fn kill(&mut self, id: NodeId, fault: NodeFault) {
+        self.let_go(id);
+        self.write_page_cache(id);
+        self.end_process(id);
+        self.faults_mut().killed.insert(id);
+        let world = self.world_mut();
+        world.digest(Tag::Kill, u64::from(id.0), 0, 0);
+        world.trace_fault(id, fault, "");
+        self.bury(id);
+    }
+
+    /// Whether a node's process was killed or stopped, so that its host refuses messages.
+    pub(in crate::simulation) fn was_killed(&self, id: NodeId) -> bool {
+        self.faults().killed.contains(&id)
+    }
+
+    pub(super) fn stop_all(
+        &mut self,
+        strike: usize,
+        target: &Target,
+        grace: Span,
+    ) -> Option<Struck> {
+        let mut hit = self.resolve_up(target, strike);
+        hit.retain(|id| !self.faults().stopping.contains_key(id));
+        let down = self.plan().faults[self.faults().strikes[strike].fault].lasts;
+        for id in &hit {
+            self.stop(*id, Stopping { strike, down }, grace);
+        }
+        self.struck("stop", hit)
+    }
+
+    /// Sends SIGTERM. Without a grace period, the process is killed at once.
+    pub(super) fn stop(&mut self, id: NodeId, stopping: Stopping, grace: Span) {
+        self.faults_mut().stopping.insert(id, stopping);
+        self.world_mut().count("stops", 1);
+        if grace == Span::ZERO {
+            return self.finish_stop(id, NodeFault::Kill);
+        }
+        self.schedule(self.now().after(grace), Due::GraceEnds(id, self.node(id).incarnation()));
+        let world = self.world_mut();
+        world.digest(Tag::Terminate, u64::from(id.0), 0, 0);
+        world.trace_fault(id, NodeFault::Terminate, "");
+        let signal = world.tracer.as_ref().map(|tracer| tracer.next() - 1);
+        world.causes(|causes| causes.go_on(signal));
+        self.terminate(id);
+    }
+
+    pub(in crate::simulation) fn grace_ends(&mut self, id: NodeId, incarnation: u64) {
+        let stopping = self.faults().stopping.get(&id).copied();
+        if let Some(stopping) = stopping.filter(|_| self.node(id).incarnation() == incarnation) {
+            self.world_mut().count("stops_forced", 1);
+            self.world_mut().causes(|causes| causes.strike_goes_on(stopping.strike));
+            self.finish_stop(id, NodeFault::Kill);
+        }
+    }
+
+    /// Ends a process that has received SIGTERM, and schedules its restart.
+    pub(super) fn finish_stop(&mut self, id: NodeId, fault: NodeFault) {
+        let Some(Stopping { strike, down }) = self.faults_mut().stopping.remove(&id) else {
+            return;
+        };
+        self.kill(id, fault);
+        self.a_fault_did_something();
+        self.faults_mut().held.entry(strike).or_default().push(id);
+        if let Some(down) = down {
+            let number = u32::try_from(strike).expect("fewer occurrences than events");
+            self.schedule(self.now().after(down), Due::RestartStopped(number, id));
+        }
+    }
+
+    /// Restarts a stopped process, unless another fault has done so.
+    pub(in crate::simulation) fn restart_stopped(&mut self, strike: usize, id: NodeId) {
+        if self.faults().held.get(&strike).is_some_and(|held| held.contains(&id)) {
+            self.a_fault_did_something();
+            self.restart(id);
+        }
+    }
+}
