@@ -1,8 +1,11 @@
-//! Comparisons with HAProxy, nginx, etcd and ZooKeeper.
+//! Comparisons with HAProxy, nginx, etcd, ZooKeeper, Kafka and Flink.
 
 mod balancing;
+mod dataflow;
 mod differential;
 mod etcd;
+mod kafka;
+mod pipeline;
 mod settings;
 mod zookeeper;
 

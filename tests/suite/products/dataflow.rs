@@ -1,0 +1,1 @@
+//! Cases whose outcomes were measured on the running product.
