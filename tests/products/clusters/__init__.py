@@ -1,0 +1,1 @@
+"""Runs scenario files on real clusters. See tests/products/README.md."""

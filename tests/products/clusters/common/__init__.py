@@ -1,0 +1,1 @@
+"""The parts of the recorder that do not depend on a product."""
