@@ -28,7 +28,9 @@ const FAULT_COUNTERS: &[&str] = &[
     "pauses",
     "records_damaged",
     "restarts",
+    "rolling_restarts",
     "slow_windows",
+    "stops",
     "timers_fired",
 ];
 
@@ -115,5 +117,5 @@ fn counting_the_injected_fault_is_not_enough() {
 #[test]
 fn scenarios_named_after_a_fault_are_recognised() {
     let count = library::ALL.iter().filter_map(named_faults).count();
-    assert!(count >= 33, "only {count} scenarios are named after their fault");
+    assert!(count >= 37, "only {count} scenarios are named after their fault");
 }

@@ -187,14 +187,18 @@ impl Causes {
         self.told = first;
     }
 
+    /// A node's pending writes are lost.
+    pub(crate) fn loses_writes(&mut self, id: NodeId) {
+        self.writes.remove(&id);
+    }
+
     /// A node crashed or stands still, as the latest row tells.
     pub(crate) fn harms(&mut self, id: NodeId) {
         self.harm.extend(self.latest.map(|row| (id, row)));
     }
 
-    /// A node boots: because of what triggered that, or of its crash. What it had under way is gone.
+    /// A node boots: because of what triggered that, or of its crash.
     pub(crate) fn boots(&mut self, id: NodeId) {
-        self.writes.remove(&id);
         let crash = self.harm.remove(&id);
         self.told = if self.is_end { crash.or(self.because) } else { self.because.or(crash) };
     }

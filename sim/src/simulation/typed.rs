@@ -131,11 +131,13 @@ impl<'a, P: State> Engine<'a> for Simulation<'a, P> {
         let node = &mut self.nodes[id.index()];
         for record in node.state.iter().flat_map(|state| self.host.page_cache(state)) {
             node.disk.hand_over(self.world.now, Write::Append(record));
+            self.world.causes(|causes| causes.writes(id));
         }
         self.begin_sync(id);
     }
 
     fn lose_unsynced_writes(&mut self, id: NodeId) -> u64 {
+        self.world.causes(|causes| causes.loses_writes(id));
         let node = &mut self.nodes[id.index()];
         if let Some(sync) = node.sync.take() {
             self.queue.cancel(sync);

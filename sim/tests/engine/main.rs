@@ -18,6 +18,7 @@ mod panics;
 mod plans;
 mod puppet;
 mod random_runs;
+mod signals;
 mod stage;
 mod strikes;
 mod theory;

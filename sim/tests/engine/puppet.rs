@@ -112,6 +112,7 @@ pub(crate) enum On {
     Refused,
     WriteFailed,
     Established,
+    Stop,
 }
 
 /// What it does.
@@ -333,6 +334,20 @@ impl Protocol for Puppet {
         if event == ConnectionEvent::Established {
             self.follow(On::Established, fx);
         }
+    }
+
+    /// Without a rule, it exits at once.
+    fn stop(&mut self, fx: &mut Effects<'_, Puppet>) {
+        let me = fx.me().0;
+        match fx.config().rules.iter().any(|(node, on, _)| (*node, *on) == (me, On::Stop)) {
+            true => self.follow(On::Stop, fx),
+            false => fx.exit("SIGTERM"),
+        }
+    }
+
+    /// `Follow(0)` makes it unhealthy.
+    fn is_healthy(&self) -> bool {
+        self.standing != Standing { rank: "follower", epoch: 0 }
     }
 
     fn standing(&self) -> Standing {

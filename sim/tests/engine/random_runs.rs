@@ -11,7 +11,8 @@ use proptest::prelude::*;
 use rehearsal_sim::law::{KeyLaw, Law, Part, Quantile};
 use rehearsal_sim::plan::{
     Burst, Change, Clock, Ends, Expect, Fault, LinkRule, Load, Order, Place, PlaceLink, Plan,
-    PlannedFault, Processor, Scope, Sharing, Target, Topology, Watch, Weather, Wire, Workload,
+    PlannedFault, ProcessFault, Processor, Scope, Sharing, Target, Topology, Watch, Weather, Wire,
+    Workload,
 };
 use rehearsal_sim::protocol::{NoConfig, NodeId};
 use rehearsal_sim::record::{Health, Judgement, Record, RowKind, Trace};
@@ -361,6 +362,7 @@ fn plan_with_settings() -> impl Strategy<Value = Plan> {
             let (on, body) = match on {
                 0 => (On::Body(Body::Ping(0)), Body::Pong(0)),
                 1 => (On::Established, Body::Bulk(100)),
+                2 => (On::Stop, Body::Ping(0)),
                 _ => (On::Bell(tick), Body::Ping(0)),
             };
             let action = |(action, n): (u8, u32)| match action {
@@ -368,6 +370,7 @@ fn plan_with_settings() -> impl Strategy<Value = Plan> {
                 1 => Do::Connect(n % count),
                 2 | 3 => Do::Work(n.into()),
                 4 if n == 0 => Do::Exit,
+                5 if n < 3 => Do::Append(n),
                 _ => Do::Send(n % count, body),
             };
             (node % count, on, actions.into_iter().map(action).collect())
@@ -377,6 +380,7 @@ fn plan_with_settings() -> impl Strategy<Value = Plan> {
         let rules = rules.into_iter().map(rule).chain((0..count).flat_map(ticks)).collect();
         plan.config = erased(Config { rules, needs_majority: false });
         plan.supervisor.restart_after = Some(Span::millis(7));
+        plan.limits.waiting = 20_000;
         let (connections, drop_in_flight, power_off, cores) = flags;
         for planned in &mut plan.faults {
             if let (Fault::Crash(target), true) = (&planned.fault, power_off) {
@@ -512,6 +516,26 @@ proptest! {
 
     #[test]
     fn accounting_holds_with_connections_and_cores(plan in plan_with_settings(), seed: u64) {
+        let traced = (PUPPET.run)(&plan, seed, &Watch::TRACED);
+        prop_assert_eq!(traced.trace.broken_law(&traced.head.messages), None);
+        prop_assert_eq!(traced.head, (PUPPET.run)(&plan, seed, &Watch::QUIET).head);
+    }
+
+    #[test]
+    fn accounting_holds_with_signals(mut plan in plan_with_settings(), kinds in vec(0u64..4, 16), seed: u64) {
+        for (index, (planned, kind)) in plan.faults.clone().iter().zip(kinds).enumerate() {
+            let grace = Span::millis(kind.saturating_sub(1) * 20);
+            let refinement = match (&planned.fault, kind) {
+                (Fault::Crash(_), 0) => ProcessFault::Kill,
+                (Fault::Crash(_), _) => ProcessFault::Stop { grace },
+                (Fault::Pause(_), 1..) => ProcessFault::Freeze,
+                (Fault::CrashLoop { .. }, _) => {
+                    ProcessFault::RollingRestart { grace, waits_for_health: kind % 2 == 0 }
+                }
+                _ => continue,
+            };
+            plan.settings_mut().process_faults.insert(index, refinement);
+        }
         let traced = (PUPPET.run)(&plan, seed, &Watch::TRACED);
         prop_assert_eq!(traced.trace.broken_law(&traced.head.messages), None);
         prop_assert_eq!(traced.head, (PUPPET.run)(&plan, seed, &Watch::QUIET).head);

@@ -276,6 +276,13 @@ impl<M: Machine> Protocol for Raft<M> {
         }
     }
 
+    fn is_healthy(&self) -> bool {
+        match self {
+            Raft::Server(server) => server.is_healthy(),
+            Raft::Client(_) => true,
+        }
+    }
+
     fn assess(config: &Self::Config, run: &mut Assessment) {
         run.scheduled("plan steps", config.plan.iter().map(|step| step.at));
     }

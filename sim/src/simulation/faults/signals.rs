@@ -31,13 +31,19 @@ impl<'a> dyn Engine<'a> + '_ {
 
     fn kill(&mut self, id: NodeId, fault: NodeFault) {
         self.let_go(id);
+        self.faults_mut().killed.insert(id);
+        self.signal(id, Tag::Kill, fault);
         self.write_page_cache(id);
         self.end_process(id);
-        self.faults_mut().killed.insert(id);
-        let world = self.world_mut();
-        world.digest(Tag::Kill, u64::from(id.0), 0, 0);
-        world.trace_fault(id, fault, "");
         self.bury(id);
+    }
+
+    /// Records a signal, as the cause of what follows.
+    fn signal(&mut self, id: NodeId, tag: Tag, fault: NodeFault) {
+        let world = self.world_mut();
+        world.digest(tag, u64::from(id.0), 0, 0);
+        world.trace_fault(id, fault, "");
+        world.causes(|causes| causes.go_on(causes.latest));
     }
 
     /// Whether a node's process was killed or stopped, so that its host refuses messages.
@@ -68,11 +74,7 @@ impl<'a> dyn Engine<'a> + '_ {
             return self.finish_stop(id, NodeFault::Kill);
         }
         self.schedule(self.now().after(grace), Due::GraceEnds(id, self.node(id).incarnation()));
-        let world = self.world_mut();
-        world.digest(Tag::Terminate, u64::from(id.0), 0, 0);
-        world.trace_fault(id, NodeFault::Terminate, "");
-        let signal = world.tracer.as_ref().map(|tracer| tracer.next() - 1);
-        world.causes(|causes| causes.go_on(signal));
+        self.signal(id, Tag::Terminate, NodeFault::Terminate);
         self.terminate(id);
     }
 

@@ -415,6 +415,12 @@ impl<M: Machine> Server<M> {
         Standing { rank, epoch: self.current_term }
     }
 
+    /// Whether it knows a leader, or is not a voter.
+    pub(super) fn is_healthy(&self) -> bool {
+        matches!(self.rank, Rank::Leader(_) | Rank::Follower { leader: Some(_) })
+            || self.standing().rank == OUTSIDER
+    }
+
     /// What an election compares and counts by: term and index of the last entry, and the voters.
     /// `None` of a server that takes no part.
     pub(super) fn electorate(&self) -> Option<((u64, u64), &Configuration)> {
