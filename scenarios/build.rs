@@ -30,11 +30,12 @@ fn main() -> io::Result<()> {
             list.push_str(&bundled);
         }
     }
-    let (mut checks, mut checked) = (String::new(), String::new());
+    let (mut checks, mut checked, mut recordings) = (String::new(), String::new(), String::new());
     for topic in topics(&root.join(CHECKS))? {
         for (stem, bundled) in files(&root, &format!("{CHECKS}/{topic}"))? {
             let list = match stem.as_str() {
                 stem if stem.ends_with(".csv") => &mut data,
+                stem if stem.ends_with(".json") => &mut recordings,
                 stem if stem.ends_with(".expect") => &mut checks,
                 _ => &mut checked,
             };
@@ -52,6 +53,9 @@ fn main() -> io::Result<()> {
          pub const CHECKS: &[Bundled] = &[\n{checks}];\n\
          /// The scenarios that it runs for that, and what they build on.\n\
          pub const CHECKED: &[Bundled] = &[\n{checked}];\n\
+         /// The recordings of real clusters. Not a stable API.\n\
+         #[doc(hidden)]\n\
+         pub const RECORDINGS: &[Bundled] = &[\n{recordings}];\n\
          /// The data that they read.\n\
          pub(crate) const DATA: &[Bundled] = &[\n{data}];\n"
     );
@@ -72,7 +76,7 @@ fn files(root: &Path, topic: &str) -> io::Result<Vec<(String, String)>> {
     let mut files = Vec::new();
     for file in names(&folder)? {
         // Data is named in full, as scenarios name it.
-        let data = file.ends_with(".csv").then_some(file.as_str());
+        let data = (file.ends_with(".csv") || file.ends_with(".json")).then_some(file.as_str());
         let Some(stem) = file.strip_suffix(".toml").or(data) else { continue };
         let (name, path) = (format!("{topic}/{stem}"), folder.join(&file));
         let mut bundled = String::new();

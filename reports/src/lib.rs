@@ -29,6 +29,8 @@ pub mod index;
 pub mod order;
 mod page;
 pub mod plot;
+#[doc(hidden)]
+pub mod recordings;
 mod replay;
 pub mod sweep;
 pub mod trace;

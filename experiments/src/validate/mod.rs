@@ -4,6 +4,7 @@
 
 mod figures;
 mod method;
+pub mod recordings;
 mod runs;
 mod verdict;
 
@@ -73,7 +74,7 @@ pub fn load(
 
 fn unknown(name: &str) -> Failure {
     let known = library::CHECKS.iter().filter_map(|check| check.name.split('/').nth(1));
-    let mut topics: Vec<&str> = known.collect();
+    let mut topics: Vec<&str> = known.chain([recordings::TOPIC]).collect();
     topics.dedup();
     let near = rehearsal_scenarios::nearest(name, topics.iter().copied());
     let help = match near {

@@ -3,6 +3,7 @@
 //! Each verdict is printed as soon as it is known, so an interrupt loses only unfinished checks.
 
 mod page;
+mod recordings;
 mod table;
 
 use std::path::PathBuf;
@@ -20,7 +21,8 @@ use super::{Exit, Failure, options, say};
 #[derive(clap::Args, Debug)]
 pub(crate) struct Args {
     /// Topics (`raft`), check ids (`R2`, `raft/R2`) or check files (`my.expect.toml`) [default: the
-    /// quick checks of every topic]
+    /// quick checks of every topic]. `recordings` compares with real clusters instead, optionally
+    /// followed by a product (`kafka`) or by scenario files that you have recorded
     #[arg(value_name = "TOPIC", value_hint = clap::ValueHint::FilePath)]
     topics: Vec<String>,
     /// Include the slow checks; a named topic always includes them
@@ -45,7 +47,8 @@ pub(crate) struct Args {
     /// Print one JSON object instead of a table
     #[arg(long)]
     json: bool,
-    /// Write the tables and plots to `validation.md` in this folder
+    /// Write the tables and plots to `validation.md` in this folder. For recordings, the file is
+    /// `recordings.html`, and the default folder is `results`
     #[arg(long, value_name = "DIR", value_hint = clap::ValueHint::DirPath)]
     out: Option<PathBuf>,
 }
@@ -60,13 +63,21 @@ fn run_count(text: &str) -> Result<u64, String> {
 
 /// Runs the selected checks.
 pub(super) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
+    let options = options::runner(args.jobs, Watch::QUIET.check_budget);
+    let config = Config { runs: args.runs, first_seed: args.seed, reproduce, options };
+    match args.topics.iter().position(|topic| topic == validate::recordings::TOPIC) {
+        Some(0) => return recordings::main(catalog, args, &config),
+        Some(_) => {
+            let message = "`recordings` cannot be combined with other topics";
+            return Err(Failure::new(message, "run `validate recordings` separately"));
+        }
+        None => {}
+    }
     let mut checks = validate::load(&args.topics, &args.set, catalog, crate::trials::ALL)?;
     checks.retain(|file| args.all || !args.topics.is_empty() || file.check.is_in_suite);
     if args.wrong {
         checks.iter_mut().try_for_each(validate::apply_wrong_setting)?;
     }
-    let options = options::runner(args.jobs, Watch::QUIET.check_budget);
-    let config = Config { runs: args.runs, first_seed: args.seed, reproduce, options };
     let mut verdicts: Vec<Verdict> = Vec::new();
     validate::run(&checks, &config, &mut |check, mut verdict| {
         if args.wrong {
