@@ -21,11 +21,21 @@ pub(super) enum Request {
         epoch: u64,
         may_have_lost_writes: bool,
     },
+    /// A heartbeat of an unregistered broker whose previous process shut down cleanly.
+    BrokerRegistration {
+        epoch: u64,
+        may_have_lost_writes: bool,
+    },
+    /// A heartbeat of a broker that wants to shut down.
+    ControlledShutdown {
+        epoch: u64,
+    },
     FetchMetadata {
         known_version: u64,
     },
     AlterPartition(PerPartition<IsrProposal>),
     // To any broker.
+    ApiVersions,
     Metadata,
     // To partition leaders.
     Produce {
@@ -94,6 +104,9 @@ kinds!(Request {
     AddPartitionsToTxn,
     VerifyTxn,
     EndTxn,
+    ApiVersions,
+    BrokerRegistration,
+    ControlledShutdown,
 });
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -113,6 +126,9 @@ pub(super) enum Response {
     Assignment(Vec<TopicPartition>),
     CommittedOffsets(Offsets),
     ProducerEpoch(ProducerId),
+    /// Not part of Kafka's protocol. It stands for this broker's TCP acknowledgement of a write
+    /// with `acks = 0`, and only frees the producer's send buffer.
+    TcpAck(NodeId),
 }
 
 kinds!(Response {
@@ -125,6 +141,7 @@ kinds!(Response {
     Assignment,
     CommittedOffsets,
     ProducerEpoch,
+    TcpAck,
 });
 
 impl Response {
@@ -147,6 +164,8 @@ impl Response {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Error {
     Disconnected,
+    /// The connection was never established, so the request was not sent.
+    NotConnected,
     RequestTimedOut,
     BrokerNotAvailable,
     NotController,
@@ -156,6 +175,10 @@ pub(super) enum Error {
     NotEnoughReplicas,
     NotEnoughReplicasAfterAppend,
     OutOfOrderSequence,
+    MessageTooLarge,
+    /// The batch is larger than a segment.
+    RecordListTooLarge,
+    InvalidSessionTimeout,
     NotCoordinator,
     UnknownMemberId,
     IllegalGeneration,

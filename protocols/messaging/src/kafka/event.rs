@@ -43,6 +43,8 @@ pub(super) enum Observed {
         before: u64,
     },
     Compacted(Vec<u64>),
+    /// A restarted leader rejected the retry of a batch that its log already has.
+    RetryUnrecognized(TopicPartition),
     // The producing application. Numbers are record IDs.
     ProducerStarted {
         is_durable: bool,
@@ -90,6 +92,7 @@ kinds!(Observed {
     ConsumerStarted,
     Positioned,
     Processed,
+    RetryUnrecognized,
 });
 
 /// A replica's view of its partition.
@@ -154,6 +157,7 @@ impl fmt::Debug for Event {
             Observed::Acknowledged { partition, records, .. } => {
                 write!(f, "Acknowledged {partition:?} records={}", records.len())
             }
+            Observed::RetryUnrecognized(partition) => write!(f, "RetryUnrecognized {partition:?}"),
             other => other.fmt(f),
         }
     }

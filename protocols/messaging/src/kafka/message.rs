@@ -27,6 +27,8 @@ pub(super) enum Frame {
     Response(Header, Arc<Response>),
     /// From a broker to itself, when a sync completes.
     Synced,
+    /// From a broker to itself, when the operating system has written these bytes to disk.
+    WrittenBack(u64),
 }
 
 const FIRST_RESPONSE: usize = RaftMessage::KINDS.len() + Request::KINDS.len();
@@ -35,7 +37,10 @@ const SYNCED: usize = FIRST_RESPONSE + Response::KINDS.len();
 impl Kinds for Message {
     const KINDS: &'static [&'static str] = &{
         let requests = join::<FIRST_RESPONSE>(RaftMessage::KINDS, Request::KINDS);
-        join::<{ SYNCED + 1 }>(&join::<SYNCED>(&requests, Response::KINDS), &["Synced"])
+        join::<{ SYNCED + 2 }>(
+            &join::<SYNCED>(&requests, Response::KINDS),
+            &["Synced", "WrittenBack"],
+        )
     };
     const EMBEDDED: usize = RaftMessage::KINDS.len();
 
@@ -45,6 +50,7 @@ impl Kinds for Message {
             Frame::Request(_, request) => Self::EMBEDDED + request.kind(),
             Frame::Response(_, response) => FIRST_RESPONSE + response.kind(),
             Frame::Synced => SYNCED,
+            Frame::WrittenBack(_) => SYNCED + 1,
         }
     }
 }
@@ -61,7 +67,7 @@ impl protocol::Message for Message {
                 Response::Fetched(results) => results.iter().flatten().map(Fetched::bytes).sum(),
                 _ => 0,
             },
-            Frame::Synced => 0,
+            Frame::Synced | Frame::WrittenBack(_) => 0,
         };
         u32::try_from(64 + records).unwrap_or(u32::MAX)
     }
@@ -72,7 +78,7 @@ impl protocol::Message for Message {
             Frame::Request(header, _) | Frame::Response(header, _) => {
                 digest.word(header.correlation_id);
             }
-            Frame::Synced => {}
+            Frame::Synced | Frame::WrittenBack(_) => {}
         }
     }
 }
@@ -84,6 +90,7 @@ impl fmt::Debug for Message {
             Frame::Request(header, body) => write!(f, "{body:?} #{}", header.correlation_id),
             Frame::Response(header, body) => write!(f, "{body:?} #{}", header.correlation_id),
             Frame::Synced => f.write_str("Synced"),
+            Frame::WrittenBack(bytes) => write!(f, "WrittenBack bytes={bytes}"),
         }
     }
 }

@@ -15,6 +15,8 @@ pub(super) struct Metadata {
     pub(super) version: u64,
     pub(super) brokers: Vec<Registration>,
     pub(super) partitions: PartitionMap<PartitionState>,
+    /// The indices of the configured reassignments that have started.
+    pub(super) reassignments: Vec<usize>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -23,8 +25,26 @@ pub(super) struct Registration {
     pub(super) epoch: u64,
     /// Whether the broker's session has expired.
     pub(super) is_fenced: bool,
+    /// During a controlled shutdown, the metadata version that other brokers must have before it ends.
+    pub(super) shutdown: Option<u64>,
     /// Whether its last crash may have lost acknowledged writes. This only sets `unclean_epoch`.
     pub(super) may_have_lost_writes: bool,
+}
+
+impl Registration {
+    /// Whether the broker may become a leader or join an ISR.
+    pub(super) fn is_active(&self) -> bool {
+        !self.is_fenced && self.shutdown.is_none()
+    }
+}
+
+/// A reassignment in progress. Until it ends, a partition has both its old and its new replicas.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) struct Move {
+    pub(super) adding: Vec<NodeId>,
+    pub(super) removing: Vec<NodeId>,
+    /// In bytes per second.
+    pub(super) throttle: Option<u64>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -42,16 +62,32 @@ pub(super) struct PartitionState {
     /// The latest leader epoch whose leader was allowed to lack committed records, or 0. Only the
     /// checks read this.
     pub(super) unclean_epoch: u64,
+    pub(super) moving: Option<Box<Move>>,
+}
+
+impl PartitionState {
+    /// `min.insync.replicas`, which the number of replicas limits.
+    pub(super) fn min_isr(&self, policy: &Policy) -> usize {
+        policy.min_isr.min(self.replicas.len())
+    }
+
+    pub(super) fn throttle(&self) -> Option<u64> {
+        self.moving.as_ref()?.throttle
+    }
 }
 
 impl Metadata {
     /// A run starts with registered brokers and existing topics, led by their preferred replicas.
+    /// An internal topic with more replicas than brokers cannot be created.
     pub(super) fn initial(fx: &Fx<'_>) -> Metadata {
         let brokers = fx.all(Role::Broker).map(|_| Registration::default()).collect();
-        let mut metadata = Metadata { version: 1, brokers, partitions: PartitionMap::default() };
+        let mut metadata = Metadata { version: 1, brokers, ..Metadata::default() };
         let config = fx.config();
         for topic in config.topics().map(|(id, _)| id).chain([OFFSETS, TRANSACTIONS]) {
-            metadata.grow(topic, metadata.policy(topic, config).partitions, config);
+            let policy = metadata.policy(topic, config);
+            if usize::from(policy.replicas) <= metadata.brokers.len() {
+                metadata.grow(topic, policy.partitions, config);
+            }
         }
         metadata
     }
@@ -72,7 +108,7 @@ impl Metadata {
         for (number, order) in (existing..count).zip(placements.iter().cycle()) {
             let replicas: Vec<_> = order.iter().take(factor).copied().collect();
             let mut isr = replicas.clone();
-            isr.retain(|broker| !self.brokers[broker.index()].is_fenced);
+            isr.retain(|broker| self.brokers[broker.index()].is_active());
             let leader @ Some(_) = isr.first().copied() else { return };
             let state =
                 PartitionState { replicas, leader, last_leader: leader, isr, ..Default::default() };
@@ -97,8 +133,9 @@ impl Metadata {
 
     /// Whether a broker that caught up in `broker_epoch` may join an ISR (KIP-841, KIP-903).
     pub(super) fn is_isr_eligible(&self, broker: NodeId, broker_epoch: u64, fx: &Fx<'_>) -> bool {
-        let Registration { epoch, is_fenced, .. } = self.brokers[broker.index()];
-        epoch == broker_epoch && rehearsal_sim::mutant!(fx, Bug::FencedJoinsIsr, !is_fenced, true)
+        let registration = &self.brokers[broker.index()];
+        registration.epoch == broker_epoch
+            && rehearsal_sim::mutant!(fx, Bug::FencedJoinsIsr, registration.is_active(), true)
     }
 }
 

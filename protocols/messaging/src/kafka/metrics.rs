@@ -4,7 +4,6 @@ use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::protocol::Probe;
 
 use super::Config;
-use super::limits::warn_of_limits;
 
 pub(super) const ALL: &[&str] = &[
     "records_sent",
@@ -41,6 +40,13 @@ pub(super) const ALL: &[&str] = &[
     "broker_batches_max",
     "batches_sent",
     "produce_retries",
+    "records_too_large",
+    "sends_timed_out",
+    "joins_refused",
+    "writeback_stalls",
+    "partitions_reassigned",
+    "reassignments_pending",
+    "reassignment_ns",
     "leader_elections",
     "isr_shrinks",
     "isr_expands",
@@ -71,11 +77,21 @@ pub(super) const PROBES: &[Probe] = &[
     probe("elr_elections", "an eligible leader replica outside the ISR became leader"),
     probe("not_enough_replicas", "a write failed because the ISR was too small"),
     probe("batches_deduplicated", "a leader recognized a retried batch"),
+    probe("retries_unrecognized", "a restarted leader did not recognize a retried batch"),
+    probe("controlled_shutdowns", "a broker handed over its partitions before it stopped"),
     probe("members_expired", "a coordinator removed an unresponsive group member"),
-    probe("commits_failed", "an offset commit came from an old generation"),
+    probe("commits_failed", "an offset commit failed because of a rebalance or an eviction"),
     probe("transactions_timed_out", "a coordinator aborted an expired transaction"),
     probe("producers_fenced", "a transactional producer was fenced"),
 ];
+
+/// Adds the limits of Kafka that the run reached to its headline.
+pub fn warn_of_limits(run: &mut Assessment) {
+    run.warn_of("records_too_large", "records rejected by a size limit");
+    run.warn_of("sends_timed_out", "sends failed after blocking for `max.block.ms`");
+    run.warn_of("joins_refused", "consumers refused for their `session.timeout.ms`");
+    run.warn_of("retries_unrecognized", "retries that a restarted leader did not recognize");
+}
 
 pub(super) fn assess(config: &Config, run: &mut Assessment) {
     run.accepts_any_reply();
@@ -83,6 +99,7 @@ pub(super) fn assess(config: &Config, run: &mut Assessment) {
         "partition increases",
         config.topic.iter().filter_map(|topic| Some(topic.grow.as_ref()?.at)),
     );
+    run.scheduled("reassignments", config.reassign.iter().map(|step| step.at));
     for (metric, text) in [
         ("records_missing_from_log", "acknowledged records missing from the log"),
         ("records_lost_by_retention", "records deleted before they were read"),
@@ -93,6 +110,7 @@ pub(super) fn assess(config: &Config, run: &mut Assessment) {
         ("aborted_reads", "aborted records processed"),
         ("records_blocked", "records behind an open transaction after an unclean election"),
         ("records_late", "late records"),
+        ("reassignments_pending", "partitions whose reassignment did not finish"),
     ] {
         run.warn_of(metric, text);
     }
@@ -110,7 +128,5 @@ pub(super) fn assess(config: &Config, run: &mut Assessment) {
         let names =
             ["records_lost", "records_duplicated", "records_late", "stall_ns", "consumer_lag_max"];
         run.unchecked(&names, "no record was sent");
-    } else if config.has_oversized_records() {
-        run.unchecked(&["records_failed"], "the model does not limit the size of a record");
     }
 }

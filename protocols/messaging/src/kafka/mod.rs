@@ -26,11 +26,11 @@ mod broker;
 mod bugs;
 pub mod checks;
 mod config;
+mod connection;
 mod consumer;
 mod controller;
 mod discovery;
 mod event;
-mod limits;
 mod message;
 mod metadata;
 mod metrics;
@@ -53,8 +53,8 @@ pub use apps::SendRecords;
 pub use bugs::Bug;
 pub use config::{
     Acks, BrokerConfig, CleanupPolicy, CommitOrder, Config, ConsumerConfig, Growth, IsolationLevel,
-    Millis, OffsetReset, Partitioner, ProducerConfig, SinkConfig, SourceConfig, Strategy,
-    TopicConfig,
+    Millis, OffsetReset, Partitioner, ProducerConfig, Reassignment, SinkConfig, SourceConfig,
+    Strategy, TopicConfig,
 };
 pub use consumer::{Assignor, Consumer, ConsumerEvent, GroupMember, Polled, Subscription};
 pub use event::Event;
@@ -122,6 +122,7 @@ impl Protocol for Kafka {
                 .on(Feature::WallClock, &[Role::Broker, Role::Producer, Role::Consumer])
                 .with(Feature::Keys)
                 .leader(&["leader"])
+                .linux_tcp()
                 .hint(Feature::RequestSize, "set `kafka.record_size`"),
         )
     }
@@ -149,11 +150,33 @@ impl Protocol for Kafka {
     fn connection(&mut self, peer: NodeId, event: ConnectionEvent, fx: &mut Fx<'_>) {
         let Some(input) = ClientInput::from_connection(peer, event) else { return };
         match &mut self.0 {
-            Node::Broker(node) => node.receive(&input, fx),
-            Node::Controller(_) => {}
+            Node::Broker(node) if event != ConnectionEvent::Established => node.receive(&input, fx),
+            Node::Broker(_) | Node::Controller(_) => {}
             Node::Producer(node) => node.receive(&input, fx),
             Node::Consumer(node) => node.receive(&input, fx),
         }
+    }
+
+    fn stop(&mut self, fx: &mut Fx<'_>) {
+        match &mut self.0 {
+            Node::Broker(node) => node.stop(fx),
+            Node::Controller(node) => node.stop(fx),
+            Node::Producer(node) => node.stop(fx),
+            Node::Consumer(node) => node.stop(fx),
+        }
+    }
+
+    fn is_healthy(&self) -> bool {
+        match &self.0 {
+            Node::Broker(node) => node.is_healthy(),
+            Node::Controller(node) => node.is_healthy(),
+            Node::Producer(_) => true,
+            Node::Consumer(node) => node.is_healthy(),
+        }
+    }
+
+    fn page_cache(&self) -> Vec<DiskRecord> {
+        if let Node::Broker(node) = &self.0 { node.page_cache() } else { Vec::new() }
     }
 
     fn standing(&self) -> Standing {

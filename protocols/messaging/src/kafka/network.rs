@@ -5,11 +5,12 @@
 
 use std::sync::Arc;
 
-use rehearsal_sim::protocol::{ConnectionEvent, Input, NodeId};
+use rehearsal_sim::protocol::{ConnectionEvent, Input, Message as _, NodeId};
 use rehearsal_sim::time::{LocalTime, Span};
 
 use super::api::{Error, Request, Response};
-use super::config::Acks;
+use super::config::{Acks, ConnectionConfig};
+use super::connection::{Connection, Overdue, State};
 use super::message::Frame;
 use super::{Fx, Kafka, Message, Timer};
 
@@ -24,6 +25,7 @@ pub(super) enum Lane {
     Heartbeat,
     AlterPartition,
     Markers,
+    Handshake,
 }
 
 /// A broker handles the requests of one socket one at a time.
@@ -45,6 +47,10 @@ pub(super) struct Header {
 }
 
 impl Header {
+    pub(super) fn is_on(self, lane: Lane) -> bool {
+        self.socket.lane == lane
+    }
+
     pub(super) fn respond(self, response: Response, fx: &mut Fx<'_>) {
         fx.send(self.socket.node, Message(Frame::Response(self, Arc::new(response))));
     }
@@ -58,7 +64,8 @@ pub struct ClientInput(Signal);
 enum Signal {
     Response(Header, Arc<Response>),
     Deadline(u32),
-    Disconnected(NodeId),
+    Connected(NodeId),
+    Disconnected(NodeId, Error),
 }
 
 impl ClientInput {
@@ -73,13 +80,15 @@ impl ClientInput {
         }
     }
 
-    pub(super) fn disconnected(&self) -> Option<NodeId> {
-        if let Signal::Disconnected(peer) = self.0 { Some(peer) } else { None }
-    }
-
-    /// Converts the end of a connection.
+    /// Converts a change of a connection.
     pub fn from_connection(peer: NodeId, event: ConnectionEvent) -> Option<Self> {
-        (event != ConnectionEvent::Established).then_some(ClientInput(Signal::Disconnected(peer)))
+        Some(ClientInput(match event {
+            ConnectionEvent::Established => Signal::Connected(peer),
+            ConnectionEvent::Refused | ConnectionEvent::ConnectTimeout => {
+                Signal::Disconnected(peer, Error::NotConnected)
+            }
+            _ => Signal::Disconnected(peer, Error::Disconnected),
+        }))
     }
 }
 
@@ -128,22 +137,67 @@ pub(super) struct Call {
     pub(super) to: NodeId,
     pub(super) header: Header,
     pub(super) request: Arc<Request>,
+    timeout: Span,
     deadline: LocalTime,
 }
+
+type Completed = Vec<(Call, Arc<Response>)>;
 
 /// The requests that a client, or a broker acting as one, has in flight.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Network {
     pub(super) alarm: Alarm,
+    /// A broker has none: it sends whatever the state of a connection, and has its own backoffs.
+    config: Option<ConnectionConfig>,
     in_flight: Vec<Call>,
-    /// [`Socket::generation`] by peer.
-    generations: Vec<u64>,
+    /// By peer.
+    connections: Vec<Connection>,
+    /// Whether a connection has failed since the owner last reset this.
+    pub(super) has_lost_connection: bool,
     sent: u64,
 }
 
 impl Network {
-    pub(super) fn new(client: u32) -> Network {
-        Network { alarm: Alarm { client, armed: None }, ..Network::default() }
+    pub(super) fn new(client: u32, config: ConnectionConfig) -> Network {
+        Network { alarm: Alarm { client, armed: None }, config: Some(config), ..Network::default() }
+    }
+
+    /// Whether a client may send to a broker. If not, it reconnects once its backoff is over.
+    #[inline]
+    pub(super) fn is_ready(&mut self, broker: NodeId, fx: &mut Fx<'_>) -> bool {
+        let state = self.connection(broker).state;
+        match state {
+            State::Unused | State::Ready | State::Connecting { is_first: true, .. } => true,
+            State::Closed { until } if self.alarm.is_due(until, fx) => {
+                self.reconnect(broker, fx);
+                false
+            }
+            _ => false,
+        }
+    }
+
+    /// Whether a write that gets no response would enter the send buffer of a working connection.
+    pub(super) fn is_writable(&mut self, broker: NodeId, buffer: u64, fx: &mut Fx<'_>) -> bool {
+        if self.connection(broker).state == State::Unused {
+            self.reconnect(broker, fx);
+        }
+        if !self.is_ready(broker, fx) || self.connection(broker).is_connecting() {
+            return false;
+        }
+        let has_room = self.connection(broker).has_room(buffer, fx.now());
+        self.check_connection(broker, fx);
+        has_room
+    }
+
+    fn reconnect(&mut self, broker: NodeId, fx: &mut Fx<'_>) {
+        self.connection(broker).open(false, fx.now());
+        self.check_connection(broker, fx);
+        self.negotiate(broker, fx);
+    }
+
+    fn negotiate(&mut self, broker: NodeId, fx: &mut Fx<'_>) {
+        let timeout = self.config.expect("only clients negotiate").request_timeout;
+        self.send(broker, Lane::Handshake, Request::ApiVersions, timeout, fx);
     }
 
     pub(super) fn send(
@@ -154,22 +208,30 @@ impl Network {
         timeout: Span,
         fx: &mut Fx<'_>,
     ) -> Header {
+        if self.config.is_some() && self.connection(to).state == State::Unused {
+            self.connection(to).open(true, fx.now());
+            self.check_connection(to, fx);
+        }
         self.sent += 1;
         let (node, incarnation, client) = (fx.me(), fx.incarnation(), self.alarm.client);
-        let socket = Socket { node, incarnation, client, lane, generation: *self.generation(to) };
-        let header = Header { socket, correlation_id: self.sent };
-        let request = Arc::new(request);
-        fx.send(to, Message(Frame::Request(header, request.clone())));
-        if !matches!(*request, Request::Produce { acks: Acks::None, .. }) {
+        let (correlation_id, connection) = (self.sent, self.connection(to));
+        connection.carries_data |= lane == Lane::Data;
+        let socket = Socket { node, incarnation, client, lane, generation: connection.generation };
+        let (header, request) = (Header { socket, correlation_id }, Arc::new(request));
+        let message = Message(Frame::Request(header, request.clone()));
+        if matches!(*request, Request::Produce { acks: Acks::None, .. }) {
+            connection.write(correlation_id, message.size().into());
+        } else {
             let deadline = fx.now() + timeout;
             self.alarm.is_due(deadline, fx);
-            self.in_flight.push(Call { to, header, request, deadline });
+            self.in_flight.push(Call { to, header, request, timeout, deadline });
         }
+        fx.send(to, message);
         header
     }
 
     pub(super) fn calls(&self, lane: Lane) -> impl Iterator<Item = &Call> {
-        self.in_flight.iter().filter(move |call| call.header.socket.lane == lane)
+        self.in_flight.iter().filter(move |call| call.header.is_on(lane))
     }
 
     pub(super) fn is_idle(&self, lane: Lane) -> bool {
@@ -182,30 +244,84 @@ impl Network {
     }
 
     /// Returns the calls that `input` completes, or `None` if it belongs to another client.
-    pub(super) fn receive(
+    pub(super) fn receive(&mut self, input: &ClientInput, fx: &mut Fx<'_>) -> Option<Completed> {
+        let mut completed = match &input.0 {
+            Signal::Response(header, response) => self.on_response(*header, response, fx)?,
+            Signal::Connected(peer) => self.establish(*peer, fx).then(Vec::new)?,
+            Signal::Disconnected(peer, error) => self.fail(*peer, *error, fx),
+            Signal::Deadline(client) if *client == self.alarm.client => self.on_deadline(fx),
+            Signal::Deadline(_) => return None,
+        };
+        completed.retain(|(call, _)| !call.header.is_on(Lane::Handshake));
+        Some(completed)
+    }
+
+    fn on_response(
         &mut self,
-        input: &ClientInput,
+        header: Header,
+        response: &Arc<Response>,
         fx: &mut Fx<'_>,
-    ) -> Option<Vec<(Call, Arc<Response>)>> {
-        match &input.0 {
-            Signal::Response(header, response) => {
-                let index = self.in_flight.iter().position(|call| call.header == *header)?;
-                Some(vec![(self.in_flight.remove(index), response.clone())])
-            }
-            Signal::Disconnected(peer) => Some(self.fail(*peer, Error::Disconnected)),
-            Signal::Deadline(client) if *client == self.alarm.client => {
-                self.alarm.fired();
-                let mut failed = Vec::new();
-                while let Some(call) =
-                    self.in_flight.iter().find(|call| self.alarm.is_due(call.deadline, fx))
-                {
-                    fx.close(call.to);
-                    failed.extend(self.fail(call.to, Error::RequestTimedOut));
-                }
-                Some(failed)
-            }
-            Signal::Deadline(_) => None,
+    ) -> Option<Completed> {
+        if let Response::TcpAck(broker) = **response {
+            let Socket { client, incarnation, .. } = header.socket;
+            return ((client, incarnation) == (self.alarm.client, fx.incarnation())).then(|| {
+                self.connection(broker).acknowledge(header.correlation_id);
+                Vec::new()
+            });
         }
+        let index = self.in_flight.iter().position(|call| call.header == header)?;
+        let call = self.in_flight.remove(index);
+        self.establish(call.to, fx);
+        // A real broker does not listen until it is registered.
+        if matches!(**response, Response::Failed(Error::BrokerNotAvailable)) {
+            self.back_off(call.to, fx);
+        } else if header.is_on(Lane::Handshake) {
+            self.connection(call.to).end_negotiation();
+        }
+        Some(vec![(call, response.clone())])
+    }
+
+    /// Starts the timeouts of the requests that waited for a handshake, if there was one.
+    fn establish(&mut self, peer: NodeId, fx: &mut Fx<'_>) -> bool {
+        let was_connecting = self.connection(peer).establish();
+        if was_connecting {
+            for call in self.in_flight.iter_mut().filter(|call| call.to == peer) {
+                call.deadline = fx.now() + call.timeout;
+                self.alarm.is_due(call.deadline, fx);
+            }
+        }
+        was_connecting
+    }
+
+    fn on_deadline(&mut self, fx: &mut Fx<'_>) -> Completed {
+        self.alarm.fired();
+        let mut failed = Vec::new();
+        for peer in (0..).map(NodeId).take(self.config.map_or(0, |_| self.connections.len())) {
+            let error = match self.check_connection(peer, fx) {
+                None => continue,
+                Some(Overdue::Probe) => {
+                    self.negotiate(peer, fx);
+                    continue;
+                }
+                Some(Overdue::Setup) => Error::NotConnected,
+                Some(Overdue::Write) => Error::RequestTimedOut,
+            };
+            fx.close(peer);
+            failed.extend(self.fail(peer, error, fx));
+        }
+        while let Some(call) = self.in_flight.iter().find(|call| {
+            !self.connections[call.to.index()].is_connecting()
+                && self.alarm.is_due(call.deadline, fx)
+        }) {
+            fx.close(call.to);
+            failed.extend(self.fail(call.to, Error::RequestTimedOut, fx));
+        }
+        failed
+    }
+
+    /// Also arms the timer for the connection's next deadline.
+    fn check_connection(&mut self, peer: NodeId, fx: &mut Fx<'_>) -> Option<Overdue> {
+        self.connections[peer.index()].check_deadlines(self.config.as_ref()?, &mut self.alarm, fx)
     }
 
     /// Abandons all requests and deadlines.
@@ -214,14 +330,24 @@ impl Network {
         fx.disarm(Timer::Deadline(self.alarm.client));
     }
 
-    fn fail(&mut self, peer: NodeId, error: Error) -> Vec<(Call, Arc<Response>)> {
-        *self.generation(peer) += 1;
+    fn fail(&mut self, peer: NodeId, error: Error, fx: &mut Fx<'_>) -> Completed {
+        self.connection(peer).generation += 1;
+        self.back_off(peer, fx);
         let failed = self.in_flight.extract_if(.., |call| call.to == peer);
         failed.map(|call| (call, Arc::new(Response::Failed(error)))).collect()
     }
 
-    fn generation(&mut self, peer: NodeId) -> &mut u64 {
-        self.generations.resize(self.generations.len().max(peer.index() + 1), 0);
-        &mut self.generations[peer.index()]
+    fn back_off(&mut self, peer: NodeId, fx: &mut Fx<'_>) {
+        if let Some(config) = self.config {
+            self.has_lost_connection |= self.connection(peer).close(&config, fx);
+        }
+    }
+
+    #[inline]
+    pub(super) fn connection(&mut self, peer: NodeId) -> &mut Connection {
+        if peer.index() >= self.connections.len() {
+            self.connections.resize_with(peer.index() + 1, Connection::default);
+        }
+        &mut self.connections[peer.index()]
     }
 }

@@ -7,3 +7,6 @@ mod source;
 pub use service::SendRecords;
 pub(super) use sink::Sink;
 pub(super) use source::Source;
+
+/// The plot of acknowledged and processed records.
+const THROUGHPUT: &str = "Record throughput (records)";

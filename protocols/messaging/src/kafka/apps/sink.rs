@@ -7,6 +7,7 @@ use rehearsal_sim::protocol::Input;
 use rehearsal_sim::time::Span;
 use rehearsal_sim::view::View;
 
+use super::THROUGHPUT;
 use crate::kafka::config::{CommitOrder, IsolationLevel, OffsetReset};
 use crate::kafka::event::{Observed, observe};
 use crate::kafka::partition_map::sorted;
@@ -25,6 +26,7 @@ pub(in crate::kafka) struct Sink {
     must_commit: bool,
     /// Whether the loop is blocked in that commit.
     is_committing: bool,
+    is_stopping: bool,
     /// New partitions whose starting position has yet to be reported.
     unpositioned: Vec<TopicPartition>,
     lane: Arc<str>,
@@ -49,6 +51,7 @@ impl Sink {
             is_processing: false,
             must_commit: false,
             is_committing: false,
+            is_stopping: false,
             unpositioned: Vec::new(),
             lane: "processed".into(),
         }
@@ -74,6 +77,16 @@ impl Sink {
         self.run(fx);
     }
 
+    /// Processes and commits the records that it has polled, and then closes the consumer.
+    pub(in crate::kafka) fn stop(&mut self, fx: &mut Fx<'_>) {
+        self.is_stopping = true;
+        self.run(fx);
+    }
+
+    pub(in crate::kafka) fn is_healthy(&self) -> bool {
+        self.consumer.is_stable()
+    }
+
     fn run(&mut self, fx: &mut Fx<'_>) {
         let config = fx.config();
         self.handle_events(fx);
@@ -81,13 +94,20 @@ impl Sink {
             let is_free = self.unprocessed.is_empty() || config.sink.background;
             if self.must_commit && (is_free || commits_first(fx)) {
                 (self.must_commit, self.is_committing) = (false, true);
-                self.consumer.commit(self.consumer.positions(), fx);
+                self.consumer.commit_now(fx);
+                self.handle_events(fx);
             } else if !self.unprocessed.is_empty() && config.sink.process_time == Span::ZERO {
                 self.process(usize::MAX, fx);
             } else if !self.unprocessed.is_empty() && !self.is_processing {
                 self.is_processing = true;
                 fx.arm(Timer::Application, config.sink.process_time);
-            } else if !is_free || !self.poll(fx) {
+            } else if self.is_stopping && self.unprocessed.is_empty() {
+                self.consumer.begin_close(fx);
+                if self.consumer.is_closed(fx) {
+                    fx.exit("the consumer closed");
+                }
+                return;
+            } else if self.is_stopping || !is_free || !self.poll(fx) {
                 return;
             }
         }
@@ -133,7 +153,7 @@ impl Sink {
             let age = fx.wall().since(same_age[0].created).0;
             fx.spread_of(&self.lane, "latency_ns", same_age.len() as u64, age..=age);
         }
-        fx.sum_of(&self.lane, "records", done.records().len() as u64);
+        fx.sum_of(&self.lane, THROUGHPUT, done.records().len() as u64);
         observe(Observed::Processed(done), fx);
     }
 

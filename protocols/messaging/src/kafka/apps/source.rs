@@ -6,9 +6,10 @@ use rehearsal_sim::history::CallId;
 use rehearsal_sim::protocol::Input;
 use rehearsal_sim::service::Outcome;
 use rehearsal_sim::sorted::SortedMap;
+use rehearsal_sim::time::Span;
 use rehearsal_sim::view::View;
 
-use super::SendRecords;
+use super::{SendRecords, THROUGHPUT};
 use crate::kafka::config::Acks;
 use crate::kafka::event::{Observed, observe};
 use crate::kafka::{ClientInput, Fx, Kafka, Producer, ProducerEvent, Record, Timer, TopicId};
@@ -23,7 +24,7 @@ pub(in crate::kafka) struct Source {
     backlog: Vec<(CallId, Record)>,
     /// Whether the producer is initializing or ending a transaction.
     is_blocked: bool,
-    is_committing: bool,
+    is_stopping: bool,
     transactions: u64,
     lane: Arc<str>,
 }
@@ -57,7 +58,7 @@ impl Source {
             calls: SortedMap::new(),
             backlog: Vec::new(),
             is_blocked: true,
-            is_committing: false,
+            is_stopping: false,
             transactions: 0,
             lane: "acknowledged".into(),
         }
@@ -65,6 +66,7 @@ impl Source {
 
     pub(in crate::kafka) fn step(&mut self, input: Input<Kafka>, fx: &mut Fx<'_>) {
         match input {
+            Input::Call { id, .. } if self.is_stopping => fx.reply(id, Outcome::Failed),
             Input::Call { id: call, operation: SendRecords { key } } => {
                 let count = u64::from(fx.config().source.records_per_call);
                 let id = call.0 * count;
@@ -83,7 +85,6 @@ impl Source {
                 {
                     self.producer.abort(fx);
                 } else {
-                    self.is_committing = true;
                     self.producer.commit(fx);
                 }
             }
@@ -99,7 +100,25 @@ impl Source {
         self.run(fx);
     }
 
+    /// Takes no more calls, and exits when its records are flushed or its transaction has ended.
+    pub(in crate::kafka) fn stop(&mut self, fx: &mut Fx<'_>) {
+        self.is_stopping = true;
+        if is_transactional(fx) && !self.calls.is_empty() {
+            fx.arm(Timer::Application, Span::ZERO);
+        }
+        self.producer.flush(fx);
+        self.run(fx);
+    }
+
     fn run(&mut self, fx: &mut Fx<'_>) {
+        self.handle_events(fx);
+        let is_idle = self.calls.is_empty() && self.backlog.is_empty();
+        if self.is_stopping && is_idle && self.producer.is_flushed() {
+            fx.exit("the producer closed");
+        }
+    }
+
+    fn handle_events(&mut self, fx: &mut Fx<'_>) {
         loop {
             if !self.is_blocked {
                 for (call, first) in std::mem::take(&mut self.backlog) {
@@ -110,7 +129,7 @@ impl Source {
             match event {
                 ProducerEvent::Ready => self.is_blocked = false,
                 ProducerEvent::Acked { partition, offset, records } => {
-                    fx.sum_of(&self.lane, "records", records.len() as u64);
+                    fx.sum_of(&self.lane, THROUGHPUT, records.len() as u64);
                     self.settle(&records, true, fx);
                     observe(Observed::Acknowledged { partition, offset, records }, fx);
                 }
@@ -124,8 +143,11 @@ impl Source {
                 ProducerEvent::Committed => self.end_transaction(Outcome::Ok(()), fx),
                 ProducerEvent::Aborted => self.end_transaction(Outcome::Failed, fx),
                 ProducerEvent::Fenced => {
-                    let outcome =
-                        if self.is_committing { Outcome::Unknown } else { Outcome::Failed };
+                    let outcome = if self.producer.may_have_committed() {
+                        Outcome::Unknown
+                    } else {
+                        Outcome::Failed
+                    };
                     self.end_transaction(outcome, fx);
                     (self.client, self.is_blocked) = (self.client + 1, true);
                     self.producer = start_producer(self.client, fx);
@@ -151,7 +173,9 @@ impl Source {
         if is_transactional(fx) {
             observe(Observed::AddedToTransaction(ids), fx);
             if self.calls.is_empty() {
-                fx.arm(Timer::Application, config.source.commit_interval);
+                let wait =
+                    if self.is_stopping { Span::ZERO } else { config.source.commit_interval };
+                fx.arm(Timer::Application, wait);
             }
         }
         self.calls.insert(call, count);
@@ -178,7 +202,7 @@ impl Source {
     }
 
     fn end_transaction(&mut self, outcome: Outcome<()>, fx: &mut Fx<'_>) {
-        (self.is_blocked, self.is_committing) = (false, false);
+        self.is_blocked = false;
         std::mem::take(&mut self.calls)
             .into_keys()
             .for_each(|call| fx.reply(call, outcome.clone()));

@@ -1,4 +1,6 @@
-//! Retention and compaction. Both work on batches below the last stable offset.
+//! Retention, which deletes whole segments, and compaction, which skips the active segment.
+//!
+//! Segments are not stored. Their boundaries follow from the sizes and times of the batches.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -10,18 +12,14 @@ use super::Broker;
 use super::log::{Change, Log};
 use crate::kafka::config::{CleanupPolicy, Policy};
 use crate::kafka::event::{Observed, observe};
-use crate::kafka::limits::Limit;
-use crate::kafka::record::{BATCH_HEADER, Body};
+use crate::kafka::record::{BATCH_HEADER, Batch, Body};
 use crate::kafka::{Fx, TopicPartition};
 
 impl Broker {
-    /// Deletes expired batches on leaders. Followers adopt the leader's start offset.
+    /// Deletes expired segments on leaders. Followers adopt the leader's start offset.
     pub(super) fn enforce_retention(&mut self, fx: &mut Fx<'_>) {
         for replica in self.replicas.values_mut().filter(|replica| replica.leader.is_some()) {
-            let (log, now) = (&replica.log, fx.wall());
-            let [start, in_kafka] = [log.last_stable(), log.high_watermark]
-                .map(|limit| retained_from(log, &replica.policy, limit, now));
-            Limit::RetentionBehindTransaction.record_if(start < in_kafka, fx);
+            let start = retained_from(&replica.log, &replica.policy, fx.wall());
             if start > replica.log.start {
                 self.journal.write(replica.id, &mut replica.log, Change::DeleteBefore(start));
                 observe(Observed::Expired { partition: replica.id, before: start }, fx);
@@ -33,7 +31,17 @@ impl Broker {
         let retention = fx.config().broker.log_cleaner_delete_retention_ms.span();
         let horizon = LocalTime(fx.wall().0.saturating_sub(retention.0));
         for replica in self.replicas.values_mut().filter(|replica| replica.is_compacted()) {
-            let removed = compact(&mut replica.log, horizon);
+            // Readers cannot tell when an internal topic is compacted, and short logs are faster.
+            let mut limit = replica.log.last_stable();
+            if !replica.id.is_internal() {
+                replica.active_segment =
+                    active_segment(&replica.log, &replica.policy, replica.active_segment);
+                limit = limit.min(replica.active_segment);
+            }
+            if limit <= replica.log.start {
+                continue;
+            }
+            let removed = compact(&mut replica.log, limit, horizon);
             if !removed.is_empty() {
                 observe(Observed::Compacted(removed), fx);
             }
@@ -41,25 +49,54 @@ impl Broker {
     }
 }
 
-/// The new start offset. The last batch stays, like Kafka's active segment.
-fn retained_from(log: &Log, policy: &Policy, limit: u64, now: LocalTime) -> u64 {
-    let (mut start, mut bytes) = (log.start, log.bytes);
-    for batch in log.read(0, limit.min(log.end().saturating_sub(1))) {
+/// The size of a segment, and the time of its first batch.
+#[derive(Default)]
+struct Segment(Option<(u64, LocalTime)>);
+
+impl Segment {
+    /// Adds a batch, and returns whether it starts a new segment.
+    fn rolls(&mut self, batch: &Batch, policy: &Policy) -> bool {
+        let kept = self.0.filter(|(bytes, first)| {
+            bytes + batch.bytes <= policy.segment_bytes
+                && batch.appended.since(*first) <= policy.segment_age
+        });
+        let (bytes, first) = kept.unwrap_or((0, batch.appended));
+        self.0 = Some((bytes + batch.bytes, first));
+        kept.is_none()
+    }
+}
+
+/// The first offset of the active segment. `known` is that of an earlier one, unless it was truncated.
+fn active_segment(log: &Log, policy: &Policy, known: u64) -> u64 {
+    let mut segment = Segment::default();
+    let batches = log.read(if known < log.end() { known } else { 0 }, u64::MAX);
+    let firsts = batches.filter(|batch| segment.rolls(batch, policy));
+    firsts.last().map_or(log.start, |batch| batch.extent.start)
+}
+
+/// The new start offset. A segment, even the active one, goes when all of it is committed and expired.
+fn retained_from(log: &Log, policy: &Policy, now: LocalTime) -> u64 {
+    let (mut start, mut bytes, mut segment) = (log.start, log.bytes, Segment::default());
+    if policy.cleanup == CleanupPolicy::Compact {
+        return start;
+    }
+    for batch in &log.batches {
+        if segment.rolls(batch, policy) && bytes < log.bytes {
+            start = batch.extent.start.min(log.high_watermark);
+        }
         bytes -= batch.bytes;
         let is_expired = policy.retention.is_some_and(|age| now.since(batch.appended) > age)
             || policy.retention_bytes.is_some_and(|limit| bytes >= limit);
-        if policy.cleanup == CleanupPolicy::Compact || !is_expired {
-            break;
+        if !is_expired || batch.extent.end > log.high_watermark {
+            return start;
         }
-        start = batch.extent.end;
     }
-    start
+    log.end()
 }
 
-/// Keeps the latest record of each key, and returns the IDs of the removed records. A marker goes
-/// once it is older than `horizon` and its transaction has no records left.
-fn compact(log: &mut Log, horizon: LocalTime) -> Vec<u64> {
-    let stable = log.last_stable();
+/// Keeps the latest record of each key below `stable`, and returns the IDs of the removed records.
+/// A marker goes once it is older than `horizon` and its transaction has no records left.
+fn compact(log: &mut Log, stable: u64, horizon: LocalTime) -> Vec<u64> {
     let mut seen: SortedSet<(u64, Option<TopicPartition>)> = SortedSet::new();
     let (mut kept, mut removed) = (VecDeque::new(), Vec::new());
     for (index, batch) in log.batches.iter().enumerate().rev() {
@@ -111,7 +148,7 @@ fn compact(log: &mut Log, horizon: LocalTime) -> Vec<u64> {
 mod tests {
     use super::*;
     use crate::kafka::Record;
-    use crate::kafka::record::{Batch, Extent};
+    use crate::kafka::record::Extent;
 
     #[test]
     fn compaction_keeps_offsets_and_the_latest_committed_record_of_each_key() {
@@ -124,8 +161,7 @@ mod tests {
                 ..Batch::new(Body::Records(records.into()))
             })));
         }
-        log.high_watermark = 6;
-        assert_eq!(compact(&mut log, LocalTime(0)).len(), 3);
+        assert_eq!(compact(&mut log, 6, LocalTime(0)).len(), 3);
         let offsets: Vec<_> =
             log.read(0, 9).flat_map(|batch| batch.records()).map(|(at, _)| at).collect();
         assert_eq!(offsets, [2, 4, 5, 6, 7, 8]);

@@ -129,11 +129,20 @@ impl Broker {
         delayed.fetch.positions.iter().any(|position| {
             let Ok((replica, limit)) = self.readable(delayed, position, fx) else { return true };
             let Ok(offset) = validate(position, &replica.log) else { return true };
-            if offset < limit {
+            if offset < limit && !self.is_throttled(delayed, replica, fx) {
                 let batches = batches(&replica.log, offset..limit, delayed.fetch.max_bytes);
                 bytes += batches.map(|batch| batch.bytes).sum::<u64>();
             }
             bytes >= delayed.fetch.min_bytes.max(1)
+        })
+    }
+
+    /// Whether the leader withholds a moving partition's records from a follower outside the ISR.
+    fn is_throttled(&self, delayed: &DelayedFetch, replica: &Replica, fx: &Fx<'_>) -> bool {
+        replica.state.throttle().is_some_and(|rate| {
+            matches!(delayed.fetch.reader, Reader::Follower { .. })
+                && !replica.state.isr.contains(&delayed.header.socket.node)
+                && self.leader_quota.is_exceeded(rate, fx.now())
         })
     }
 
@@ -169,7 +178,7 @@ impl Broker {
     }
 
     fn read(
-        &self,
+        &mut self,
         delayed: &DelayedFetch,
         position: &Position,
         fx: &Fx<'_>,
@@ -185,18 +194,25 @@ impl Broker {
             }
         };
         let data = match validate(position, log) {
-            Ok(offset) if offset >= limit => Data::Batches(Vec::new()),
+            Ok(offset) if offset >= limit || self.is_throttled(delayed, replica, fx) => {
+                Data::Batches(Vec::new())
+            }
             Ok(offset) => {
                 Data::Batches(batches(log, offset..limit, fetch.max_bytes).map(visible).collect())
             }
             Err(correction) => correction,
         };
-        Ok(Fetched {
+        let fetched = Fetched {
             log_start: log.start,
             last_stable: log.last_stable(),
             high_watermark: log.high_watermark,
             consumed: replica.consumed,
             data,
-        })
+        };
+        // In-sync followers are never throttled, but their traffic counts against the quota.
+        if replica.state.throttle().is_some() && matches!(fetch.reader, Reader::Follower { .. }) {
+            self.leader_quota.record(fetched.bytes(), fx.now());
+        }
+        Ok(fetched)
     }
 }

@@ -7,6 +7,7 @@ use super::fetch::is_same_epoch;
 use super::journal::Journal;
 use super::log::{Change, Log};
 use super::replica::Replica;
+use super::shutdown::Phase;
 use crate::kafka::api::{Data, Fetch, Fetched, Position, Reader, Request, Response};
 use crate::kafka::event::{Observed, observe};
 use crate::kafka::network::{Lane, MIN_WAIT};
@@ -28,7 +29,17 @@ impl Broker {
             let mut positions = Vec::with_capacity(partitions.len());
             for id in partitions {
                 let replica = &self.replicas[id];
-                if self.network.alarm.is_due(replica.fetch_after, fx) {
+                let is_in_sync = || replica.state.isr.contains(&self.id);
+                if replica.is_removed || self.phase != Phase::Running && !is_in_sync() {
+                    continue;
+                }
+                if let Some(rate) = replica.follower_throttle(fx)
+                    && !is_in_sync()
+                    && self.follower_quota.is_exceeded(rate, fx.now())
+                {
+                    let backoff = config.replica_fetch_backoff_ms.span().max(MIN_WAIT);
+                    self.network.alarm.is_due(fx.now() + backoff, fx);
+                } else if self.network.alarm.is_due(replica.fetch_after, fx) {
                     let is_trusted = replica.has_truncated && trusts_first_answer(fx);
                     positions.push(Position {
                         partition: replica.id,
@@ -64,7 +75,12 @@ impl Broker {
                 && is_same_epoch(position, replica, fx)
             {
                 match response.fetched(index) {
-                    Some(fetched) => replica.replicate(fetched, &mut self.journal, fx),
+                    Some(fetched) => {
+                        if replica.follower_throttle(fx).is_some() {
+                            self.follower_quota.record(fetched.bytes(), fx.now());
+                        }
+                        replica.replicate(fetched, &mut self.journal, fx);
+                    }
                     None => replica.fetch_after = fx.now() + backoff,
                 }
                 if replica.leader.is_some() {
@@ -76,6 +92,11 @@ impl Broker {
 }
 
 impl Replica {
+    /// The rate limit, if a throttled reassignment is adding this replica.
+    fn follower_throttle(&self, fx: &Fx<'_>) -> Option<u64> {
+        self.state.moving.as_ref().filter(|moving| moving.adding.contains(&fx.me()))?.throttle
+    }
+
     fn replicate(&mut self, fetched: &Fetched, journal: &mut Journal, fx: &mut Fx<'_>) {
         self.consumed = fetched.consumed;
         match fetched.data {

@@ -47,6 +47,8 @@ pub(super) struct Group {
     phase: Phase,
     /// The end of the initial delay, and the member count at its start. Growth repeats the delay.
     initial_delay: Option<(LocalTime, usize)>,
+    /// Whether the report shows a rebalance in progress.
+    is_marked: bool,
     /// State for the coordinator to write.
     pub(super) unsaved: Option<GroupSnapshot>,
     /// Responses for the coordinator to send.
@@ -156,6 +158,19 @@ impl Group {
         Ok(())
     }
 
+    /// Whether a member has the new generation, but perhaps not its assignment.
+    pub(super) fn is_syncing(&self) -> bool {
+        matches!(self.phase, Phase::Syncing { .. })
+    }
+
+    /// Marks the start or the end of a rebalance in the report.
+    pub(super) fn mark(&mut self, id: u64, fx: &mut Fx<'_>) {
+        if self.is_marked == (self.phase == Phase::Stable) {
+            self.is_marked = !self.is_marked;
+            fx.band(&format!("group {id}").into(), "rebalance", self.is_marked);
+        }
+    }
+
     pub(super) fn leave(&mut self, id: u64, now: LocalTime) {
         if self.members.contains_key(&id) {
             self.remove(id);
@@ -238,6 +253,7 @@ impl Group {
     /// Fails all waiting requests, because another broker is now the coordinator.
     pub(super) fn resign(&mut self, now: LocalTime) {
         self.release(now, |_| Response::Failed(Error::NotCoordinator));
+        self.phase = Phase::Stable;
     }
 
     /// Responds to all waiting requests.

@@ -10,7 +10,6 @@ use super::group::Group;
 use super::log::Log;
 use crate::kafka::api::{Error, Request, Response};
 use crate::kafka::config::Acks;
-use crate::kafka::limits::Limit;
 use crate::kafka::network::Header;
 use crate::kafka::partition_map::sorted;
 use crate::kafka::record::{Batch, Body, OFFSETS};
@@ -23,6 +22,7 @@ impl Broker {
             let stays = self.metadata.coordinating(OFFSETS, *id) != partition;
             if !stays {
                 group.resign(fx.now());
+                group.mark(*id, fx);
                 group
                     .outbox
                     .drain(..)
@@ -63,10 +63,10 @@ impl Broker {
         let group = self.groups.entry(sender.group).or_default();
         match request {
             Request::JoinGroup(_, join) => {
-                let config = &fx.config().broker;
-                let replicas = usize::from(config.offsets_topic_replication_factor);
-                Limit::InternalReplicas.record_if(self.metadata.brokers.len() < replicas, fx);
-                Limit::SessionTimeout.record_if(!config.allows_session(join.session_timeout), fx);
+                if !fx.config().broker.allows_session(join.session_timeout) {
+                    fx.count("joins_refused", 1);
+                    return Err(Error::InvalidSessionTimeout);
+                }
                 group.join(header, sender, join, fx)?;
             }
             Request::SyncGroup(_, assignments) => group.sync(header, sender, assignments, fx)?,
@@ -93,6 +93,8 @@ impl Broker {
                 let mut batch = Batch::new(Body::Offsets(sender.group, offsets.clone()));
                 if let Request::TxnOffsetCommit { producer, .. } = request {
                     (batch.producer, batch.is_transactional) = (Some(*producer), true);
+                } else if group.is_syncing() {
+                    return Err(Error::RebalanceInProgress);
                 }
                 self.append(partition, batch, Acks::All, fx)?;
                 self.respond_when_committed(partition, header, Response::Done, fx);
@@ -106,7 +108,9 @@ impl Broker {
     pub(super) fn advance_groups(&mut self, fx: &mut Fx<'_>) {
         let mut groups = std::mem::take(&mut self.groups);
         for (&id, group) in &mut groups {
+            group.mark(id, fx);
             group.advance(&mut self.network.alarm, fx);
+            group.mark(id, fx);
             if let Some(snapshot) = group.unsaved.take() {
                 let batch = Batch::new(Body::Group(id, Arc::new(snapshot)));
                 let partition = self.metadata.coordinating(OFFSETS, id);

@@ -7,20 +7,21 @@ use rehearsal_sim::time::{LocalTime, Span};
 
 use super::Broker;
 use super::replica::Replica;
+use super::shutdown::Phase;
 use crate::kafka::api::{Request, Response};
 use crate::kafka::metadata::Metadata;
 use crate::kafka::network::{Call, Lane};
 use crate::kafka::record::{OFFSETS, TRANSACTIONS};
 use crate::kafka::{Fx, Role};
 
-/// The pause before trying the next controller.
+/// The pause before trying the next controller, and before the second heartbeat of a shutdown.
 const BACKOFF: Span = Span::millis(50);
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Lifecycle {
     controller: NodeId,
     retry_at: LocalTime,
-    next_heartbeat: LocalTime,
+    pub(super) next_heartbeat: LocalTime,
     pub(super) latest: Arc<Metadata>,
 }
 
@@ -46,10 +47,20 @@ impl Broker {
         }
         let timeout = config.controller_quorum_request_timeout_ms.span();
         if network.is_idle(Lane::Heartbeat) && network.alarm.is_due(link.next_heartbeat, fx) {
-            link.next_heartbeat = fx.now() + config.broker_heartbeat_interval_ms.span();
-            let may_have_lost_writes = self.journal.may_have_lost_writes(fx);
-            let request =
-                Request::BrokerHeartbeat { epoch: fx.incarnation(), may_have_lost_writes };
+            let mut interval = config.broker_heartbeat_interval_ms.span();
+            let (epoch, may_have_lost_writes) =
+                (fx.incarnation(), self.journal.may_have_lost_writes(fx));
+            let request = if let Phase::Draining { since } = self.phase {
+                if fx.now().since(since) < BACKOFF {
+                    interval = interval.min(BACKOFF);
+                }
+                Request::ControlledShutdown { epoch }
+            } else if self.journal.was_closed && self.metadata.version == 0 {
+                Request::BrokerRegistration { epoch, may_have_lost_writes }
+            } else {
+                Request::BrokerHeartbeat { epoch, may_have_lost_writes }
+            };
+            link.next_heartbeat = fx.now() + interval;
             network.send(link.controller, Lane::Heartbeat, request, timeout, fx);
         }
         if network.is_idle(Lane::Metadata) {
@@ -82,7 +93,7 @@ impl Broker {
                 link.latest = metadata.clone();
             }
             _ => {
-                if let Request::BrokerHeartbeat { .. } = *call.request {
+                if call.header.is_on(Lane::Heartbeat) {
                     link.next_heartbeat = fx.now();
                 }
                 if call.to == link.controller {
@@ -106,7 +117,7 @@ impl Broker {
         let metadata = latest.clone();
         self.metadata = metadata.clone();
         for (id, state) in metadata.partitions.iter() {
-            if !state.replicas.contains(&fx.me()) {
+            if !state.replicas.contains(&fx.me()) && self.replicas.get(&id).is_none() {
                 continue;
             }
             let policy = metadata.policy(id.topic, fx.config());

@@ -21,6 +21,8 @@ pub(in crate::kafka) struct Log {
     pub(super) producers: Producers,
     /// The producer state at `start`, from which a truncation rebuilds `producers`.
     snapshot: Producers,
+    /// The log end at the last restart, unless a truncation has removed that snapshot.
+    reloaded_at: Option<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -44,7 +46,7 @@ impl Log {
     }
 
     pub(super) fn last_stable(&self) -> u64 {
-        self.producers.last_stable(self.high_watermark)
+        self.producers.last_stable(self.high_watermark).max(self.start)
     }
 
     /// The batches that end after `from` and no later than `to`.
@@ -92,6 +94,7 @@ impl Log {
                 }
                 self.batches.retain(|batch| batch.extent.end <= offset);
                 self.high_watermark = self.high_watermark.min(self.end());
+                self.reloaded_at = self.reloaded_at.filter(|at| *at <= self.end());
                 self.reindex();
             }
             Change::DeleteBefore(offset) => {
@@ -112,7 +115,19 @@ impl Log {
     pub(super) fn reindex(&mut self) {
         self.bytes = self.batches.iter().map(|batch| batch.bytes).sum();
         self.producers = self.snapshot.clone();
-        self.batches.iter().for_each(|batch| self.producers.apply(batch));
+        let before = |at| self.batches.partition_point(|batch| batch.extent.end <= at);
+        let reloaded = self.reloaded_at.map_or(0, before);
+        self.batches.range(..reloaded).for_each(|batch| self.producers.apply(batch));
+        if reloaded > 0 {
+            self.producers.keep_last_batches();
+        }
+        self.batches.range(reloaded..).for_each(|batch| self.producers.apply(batch));
+    }
+
+    /// A starting broker loads the producer state from a snapshot at the log end.
+    pub(super) fn reload_producers(&mut self) {
+        self.reloaded_at = Some(self.end());
+        self.producers.keep_last_batches();
     }
 }
 

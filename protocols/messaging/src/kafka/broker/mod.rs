@@ -11,7 +11,9 @@ mod lifecycle;
 mod log;
 mod produce;
 mod producers;
+mod quota;
 mod replica;
+mod shutdown;
 mod sockets;
 mod transaction;
 mod transaction_coordinator;
@@ -43,6 +45,8 @@ use replica::Replica;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Broker {
+    id: NodeId,
+    phase: shutdown::Phase,
     /// Empty until the controller has registered this process.
     metadata: Arc<Metadata>,
     lifecycle: lifecycle::Lifecycle,
@@ -54,6 +58,8 @@ pub(super) struct Broker {
     /// Responses from other brokers that have yet to be handled.
     completed: VecDeque<(Call, Arc<Response>)>,
     fetches: Vec<fetch::DelayedFetch>,
+    leader_quota: quota::Quota,
+    follower_quota: quota::Quota,
     responses: Vec<produce::DelayedResponse>,
     verifications: Vec<verification::Verification>,
     groups: SortedMap<u64, group::Group>,
@@ -72,6 +78,8 @@ impl Broker {
             replicas.get_or_insert_with(id, || Replica::new(id, log, policy, fx));
         }
         let mut broker = Broker {
+            id: fx.me(),
+            phase: shutdown::Phase::Running,
             metadata: Arc::default(),
             lifecycle,
             replicas,
@@ -81,6 +89,8 @@ impl Broker {
             network: Network::default(),
             completed: VecDeque::new(),
             fetches: Vec::new(),
+            leader_quota: Default::default(),
+            follower_quota: Default::default(),
             responses: Vec::new(),
             verifications: Vec::new(),
             groups: SortedMap::new(),
@@ -98,13 +108,18 @@ impl Broker {
             }
             Input::Message { body: Message(Frame::Synced), .. } => {
                 self.journal.is_syncing = false;
-                self.publish(fx);
+                if self.phase != shutdown::Phase::Closing {
+                    self.publish(fx);
+                }
+            }
+            Input::Message { body: Message(Frame::WrittenBack(bytes)), .. } => {
+                self.journal.on_written_back(bytes);
             }
             Input::WriteFailed { .. } => mutant!(
                 fx,
                 Bug::AppendsAfterFailedWrite,
                 return fx.exit("the log directory failed"),
-                self.journal.is_syncing = false
+                self.journal.forget_waits()
             ),
             other => {
                 return ClientInput::from_input(other).map_or((), |input| self.receive(&input, fx));
@@ -125,9 +140,16 @@ impl Broker {
     }
 
     /// Does all work that is possible now. Writes come before the flush, and everything that reveals
-    /// them comes after it. Heartbeats continue during a sync.
+    /// them comes after it. Heartbeats continue while the disk blocks the broker.
     fn run(&mut self, fx: &mut Fx<'_>) {
-        while !self.journal.is_syncing {
+        self.continue_shutdown(fx);
+        if self.phase == shutdown::Phase::Closing {
+            if self.journal.is_durable() {
+                fx.exit("the broker shut down");
+            }
+            return;
+        }
+        while !self.journal.is_blocked(fx) {
             self.apply_metadata(fx);
             while let Some((call, response)) = self.completed.pop_front() {
                 match &*call.request {
@@ -169,6 +191,7 @@ impl Broker {
 
     fn handle(&mut self, header: Header, request: &Request, fx: &mut Fx<'_>) {
         match request {
+            Request::ApiVersions => self.sockets.respond(header, Response::Done, fx),
             Request::Metadata => {
                 self.sockets.respond(header, Response::Cluster(self.metadata.clone()), fx);
             }
@@ -194,6 +217,8 @@ impl Broker {
             | Request::VerifyTxn { id, .. }
             | Request::EndTxn { id, .. } => self.on_transaction_request(header, *id, request, fx),
             Request::BrokerHeartbeat { .. }
+            | Request::BrokerRegistration { .. }
+            | Request::ControlledShutdown { .. }
             | Request::FetchMetadata { .. }
             | Request::AlterPartition(_) => {
                 unreachable!("not a request for a broker")

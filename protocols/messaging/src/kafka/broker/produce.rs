@@ -52,8 +52,10 @@ impl Broker {
             // Closing the connection is the only way to make this producer refresh its metadata.
             if results.iter().any(Result::is_err) {
                 fx.close(header.socket.node);
+                self.sockets.unmute(header);
+            } else {
+                self.sockets.respond(header, Response::TcpAck(fx.me()), fx);
             }
-            self.sockets.unmute(header);
         } else {
             let (response, deadline) = (Response::Produced(results), fx.now() + timeout);
             self.responses.push(DelayedResponse { header, response, awaited, deadline });

@@ -27,6 +27,8 @@ struct Entry {
     last_marker: Option<u64>,
     /// The latest batches and their first sequence numbers.
     recent: VecDeque<(u64, Extent)>,
+    /// The sequence numbers below this one were dropped from `recent` by a restart.
+    forgotten: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -68,11 +70,26 @@ impl Producers {
         if sequence == expected { Ok(None) } else { Err(Error::OutOfOrderSequence) }
     }
 
+    /// Keeps what Kafka's snapshot file has: only the last batch of each producer.
+    pub(super) fn keep_last_batches(&mut self) {
+        for entry in self.entries.values_mut().filter(|entry| entry.recent.len() > 1) {
+            entry.recent.drain(..entry.recent.len() - 1);
+            entry.forgotten = entry.recent[0].0;
+        }
+    }
+
+    /// Whether a batch is in the log, but a restart made it unrecognizable.
+    pub(super) fn has_forgotten(&self, batch: &Batch) -> bool {
+        let Some((producer, sequence)) = batch.producer.zip(batch.sequence) else { return false };
+        let entry = self.entries.get(&producer.id);
+        entry.is_some_and(|entry| entry.epoch == producer.epoch && sequence < entry.forgotten)
+    }
+
     pub(super) fn apply(&mut self, batch: &Batch) {
         let Some(producer) = batch.producer else { return };
         let (entry, offset) = (self.entries.entry(producer.id).or_default(), batch.extent.start);
         if producer.epoch > entry.epoch {
-            entry.epoch = producer.epoch;
+            (entry.epoch, entry.forgotten) = (producer.epoch, 0);
             entry.recent.clear();
         }
         if let Some(sequence) = batch.sequence {

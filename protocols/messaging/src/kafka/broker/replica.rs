@@ -12,7 +12,7 @@ use crate::kafka::api::{Error, IsrProposal};
 use crate::kafka::config::{Acks, CleanupPolicy, Policy};
 use crate::kafka::event::{Observed, ReplicaInfo, observe};
 use crate::kafka::metadata::{Metadata, PartitionState};
-use crate::kafka::record::{Batch, Extent};
+use crate::kafka::record::{Batch, Body, Extent};
 use crate::kafka::{Bug, Fx, TopicPartition};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -29,6 +29,10 @@ pub(super) struct Replica {
     pub(super) has_truncated: bool,
     /// The offset of the latest consumer fetch.
     pub(super) consumed: Option<u64>,
+    /// Whether a reassignment has moved the partition away from this broker.
+    pub(super) is_removed: bool,
+    /// Where the active segment began at the last compaction.
+    pub(super) active_segment: u64,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -59,6 +63,22 @@ impl Progress {
     }
 }
 
+impl Leader {
+    fn add_followers(&mut self, state: &PartitionState, fx: &Fx<'_>) {
+        for &broker in &state.replicas {
+            if broker != fx.me() && self.followers.iter().all(|known| known.broker != broker) {
+                self.followers.push(Progress {
+                    broker,
+                    broker_epoch: 0,
+                    end: None,
+                    caught_up: state.isr.contains(&broker).then_some(fx.now()),
+                    last_fetch: None,
+                });
+            }
+        }
+    }
+}
+
 impl Replica {
     pub(super) fn new(id: TopicPartition, log: Log, policy: Policy, fx: &Fx<'_>) -> Replica {
         Replica {
@@ -71,6 +91,8 @@ impl Replica {
             fetch_after: fx.now(),
             has_truncated: false,
             consumed: None,
+            is_removed: false,
+            active_segment: 0,
         }
     }
 
@@ -79,7 +101,7 @@ impl Replica {
     }
 
     pub(super) fn is_under_min_isr(&self) -> bool {
-        self.state.isr.len() < self.policy.min_isr
+        self.state.isr.len() < self.state.min_isr(&self.policy)
     }
 
     pub(super) fn has_uncommitted(&self) -> bool {
@@ -110,26 +132,24 @@ impl Replica {
         fx: &mut Fx<'_>,
     ) -> bool {
         let old = std::mem::replace(&mut self.state, state.clone());
+        self.is_removed = !state.replicas.contains(&fx.me());
+        if self.is_removed && self.log.end() > 0 {
+            journal.write(self.id, &mut self.log, Change::Truncate(0));
+        }
         if (old.leader, old.leader_epoch) == (state.leader, state.leader_epoch) {
             if let Some(leader) = &mut self.leader {
                 leader
                     .proposal
                     .take_if(|proposal| proposal.partition_epoch < state.partition_epoch);
+                leader.add_followers(state, fx);
             }
             return false;
         }
         (self.leader, self.fetch_after, self.has_truncated) = (None, fx.now(), false);
         if state.leader == Some(fx.me()) {
-            let progress = |broker: &NodeId| Progress {
-                broker: *broker,
-                broker_epoch: 0,
-                end: None,
-                caught_up: state.isr.contains(broker).then_some(fx.now()),
-                last_fetch: None,
-            };
-            let followers =
-                state.replicas.iter().filter(|id| **id != fx.me()).map(progress).collect();
-            self.leader = Some(Leader { epoch_start: self.log.end(), followers, proposal: None });
+            let leader =
+                Leader { epoch_start: self.log.end(), followers: Vec::new(), proposal: None };
+            self.leader.insert(leader).add_followers(state, fx);
             observe(Observed::Elected(self.info(), Arc::new(self.log.clone())), fx);
         } else if mutant!(fx, Bug::TruncatesToHighWatermark, false, state.leader.is_some()) {
             self.truncate(self.log.high_watermark, journal, fx);
@@ -148,7 +168,19 @@ impl Replica {
         if acks == Acks::All && self.is_under_min_isr() {
             return Err(Error::NotEnoughReplicas);
         }
-        if let Some(original) = self.log.producers.check(&batch, self.log.start == 0)?
+        if let Body::Records(_) = batch.body {
+            if batch.bytes > self.policy.max_batch_bytes {
+                return Err(Error::MessageTooLarge);
+            } else if batch.bytes > self.policy.segment_bytes {
+                return Err(Error::RecordListTooLarge);
+            }
+        }
+        let checked = self.log.producers.check(&batch, self.log.start == 0);
+        if checked.is_err() && self.log.producers.has_forgotten(&batch) {
+            fx.count("retries_unrecognized", 1);
+            observe(Observed::RetryUnrecognized(self.id), fx);
+        }
+        if let Some(original) = checked?
             && mutant!(fx, Bug::RetryAppendedAgain, true, batch.sequence.is_none())
         {
             fx.count("batches_deduplicated", batch.sequence.is_some().into());
@@ -217,7 +249,7 @@ impl Replica {
         let is_awaited = |f: &&Progress| {
             self.state.isr.contains(&f.broker)
                 || leader.proposal.as_ref().is_some_and(|proposal| proposal.isr.contains(&f.broker))
-                || (f.is_caught_up(end, fx) && !metadata.brokers[f.broker.index()].is_fenced)
+                || (f.is_caught_up(end, fx) && metadata.brokers[f.broker.index()].is_active())
         };
         let awaited = leader.followers.iter().filter(is_awaited);
         let offset = awaited.map(|follower| follower.end.unwrap_or(0)).fold(end, u64::min);

@@ -10,7 +10,6 @@ use super::Broker;
 use super::transaction::{Status, Transaction};
 use crate::kafka::api::{Error, PerPartition, Request, Response};
 use crate::kafka::config::Acks;
-use crate::kafka::limits::Limit;
 use crate::kafka::network::{Header, Lane};
 use crate::kafka::record::{Batch, Body, TRANSACTIONS};
 use crate::kafka::{Fx, Role, TopicPartition};
@@ -73,8 +72,6 @@ impl Broker {
         request: &Request,
         fx: &mut Fx<'_>,
     ) {
-        let replicas = usize::from(fx.config().broker.transaction_state_log_replication_factor);
-        Limit::InternalReplicas.record_if(self.metadata.brokers.len() < replicas, fx);
         let partition = self.metadata.coordinating(TRANSACTIONS, id);
         if self.led(partition).is_none_or(|replica| replica.is_under_min_isr()) {
             return self.sockets.respond(header, Response::Failed(Error::NotCoordinator), fx);

@@ -11,10 +11,13 @@ const FIRST: TopicPartition = TopicPartition::new(0, 0);
 
 impl Broker {
     pub(in crate::kafka) fn standing(&self) -> Standing {
-        self.replicas.get(&FIRST).map_or(Standing::NONE, |replica| Standing {
-            rank: if replica.leader.is_some() { "leader" } else { "follower" },
-            epoch: replica.state.leader_epoch,
-        })
+        self.replicas.get(&FIRST).filter(|replica| !replica.is_removed).map_or(
+            Standing::NONE,
+            |replica| Standing {
+                rank: if replica.leader.is_some() { "leader" } else { "follower" },
+                epoch: replica.state.leader_epoch,
+            },
+        )
     }
 
     pub(in crate::kafka) fn view(&self, view: &mut View) {
@@ -28,7 +31,10 @@ impl Broker {
             "replica_7",
             "replica_8",
         ];
-        let shown = self.replicas.values().filter(|replica| !replica.id.is_internal());
+        let shown = self
+            .replicas
+            .values()
+            .filter(|replica| !replica.id.is_internal() && !replica.is_removed);
         for (field, replica) in NAMES.into_iter().zip(shown) {
             let (name, log) = (&replica.name, &replica.log);
             match replica.leader {

@@ -209,6 +209,7 @@ impl Monitor<Event> for Accounting {
         ];
         totals.into_iter().chain(undelivered).for_each(|(name, value)| run.set_metric(name, value));
         report_delays(&ledger, &locations, &self.crashes, run);
+        ledger.moves.report(run);
         if ledger.logs.may_be_destroyed(&self.crashes, run) {
             run.warn(LOSS_UNKNOWN);
             run.unchecked(&["records_missing_from_log", ACKNOWLEDGED_SURVIVES.name], LOSS_UNKNOWN);

@@ -7,17 +7,20 @@ use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{SimTime, Span};
 
 use super::logs::Logs;
+use super::moves::Moves;
 use crate::kafka::event::Observed;
 use crate::kafka::producer::Route;
 use crate::kafka::{Event, Polled, TopicPartition};
 
 /// The events that the ledger reads.
 pub(super) const KINDS: &[&str] = &[
+    "MetadataCommitted",
     "Elected",
     "Appended",
     "Committed",
     "Expired",
     "Compacted",
+    "RetryUnrecognized",
     "ProducerStarted",
     "Created",
     "AddedToTransaction",
@@ -81,9 +84,12 @@ pub(super) struct Ledger {
     /// The first record ID and the route of each call.
     pub(super) routes: SortedMap<u64, Route>,
     pub(super) logs: Logs<u64>,
+    pub(super) moves: Moves,
     /// The consumer that last moved each partition's position, and when.
     pub(super) readers: SortedMap<TopicPartition, (NodeId, SimTime)>,
     pub(super) waived: Waived,
+    /// Whether some producer is not transactional.
+    has_plain_producer: bool,
     /// The records in the open transaction of each transactional producer.
     pub(super) open: SortedMap<NodeId, Vec<u64>>,
     pub(super) ended: Vec<(Vec<u64>, Outcome<()>)>,
@@ -123,6 +129,7 @@ impl Ghost<Event> for Ledger {
             Observed::ProducerStarted { is_durable, is_idempotent, is_transactional, .. } => {
                 self.waived.durability |= !is_durable;
                 self.waived.idempotence |= !is_idempotent;
+                self.has_plain_producer |= !is_transactional;
                 if *is_transactional {
                     self.end_transaction(note, &Outcome::Unknown);
                 }
@@ -194,6 +201,9 @@ impl Ledger {
                 self.waived.all |= replica.unclean_epoch > 0
                     && (!replica.partition.is_internal() || !self.open.is_empty());
             }
+            Observed::MetadataCommitted(metadata) => self.moves.read(metadata, note.at),
+            // An idempotent producer then writes the batch again. A transactional one aborts.
+            Observed::RetryUnrecognized(_) => self.waived.idempotence |= self.has_plain_producer,
             Observed::Expired { .. } => self.waived.completeness = true,
             Observed::Compacted(ids) => {
                 self.waived.completeness = true;

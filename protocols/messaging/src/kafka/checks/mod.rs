@@ -7,6 +7,7 @@ mod accounting;
 mod history;
 mod ledger;
 mod logs;
+mod moves;
 mod replication;
 mod waits;
 
@@ -23,7 +24,7 @@ pub mod shared {
     pub use super::accounting::TRANSIT;
     pub use super::logs::{LOSS_UNKNOWN, Logs, PartitionLog, Place, StoredCopy};
     pub use super::waits::{Crashes, Waits, bound_latency};
-    pub use crate::kafka::limits::warn_of_limits;
+    pub use crate::kafka::metrics::warn_of_limits;
 }
 
 pub(super) const ALL: &[Invariant<super::Event>] = &[

@@ -6,6 +6,42 @@ use super::values::positive;
 use super::{
     Acks, CommitOrder, IsolationLevel, Millis, OffsetReset, Partitioner, Strategy, unmodelled,
 };
+use crate::kafka::connection::Backoff;
+
+/// The bytes that the Java producer reserves for the headers of a batch and of its first record.
+const RESERVED: u64 = 87;
+
+/// The settings that producers and consumers use to reach the brokers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(in crate::kafka) struct ConnectionConfig {
+    pub(in crate::kafka) reconnect: Backoff,
+    pub(in crate::kafka) setup_timeout: Backoff,
+    pub(in crate::kafka) retry: Backoff,
+    pub(in crate::kafka) request_timeout: Span,
+    pub(in crate::kafka) metadata_max_age: Span,
+    pub(in crate::kafka) max_in_flight: usize,
+}
+
+/// Reads the keys that both clients have.
+macro_rules! connection_config {
+    ($config:ident, $retry_max:expr, $max_in_flight:expr) => {{
+        let reconnect = $config.reconnect_backoff_ms;
+        ConnectionConfig {
+            reconnect: Backoff::new(
+                reconnect.millis_or(50),
+                $config.reconnect_backoff_max_ms.millis_or(reconnect.or(1000)),
+            ),
+            setup_timeout: Backoff::new(
+                $config.setup_timeout_ms.millis_or(10_000),
+                $config.setup_timeout_max_ms.millis_or(30_000),
+            ),
+            retry: Backoff::new($config.retry_backoff_ms.span(), $retry_max),
+            request_timeout: $config.request_timeout_ms.span(),
+            metadata_max_age: $config.metadata_max_age_ms.span(),
+            max_in_flight: $max_in_flight,
+        }
+    }};
+}
 
 settings! {
     /// Producer settings.
@@ -24,7 +60,8 @@ settings! {
         #[schemars(extend("x-range" = "within the delivery timeout"))]
         #[schemars(extend("x-names" = "linger.ms queue.buffering.max.ms"))]
         "linger.ms" linger_ms: Millis = Millis(0),
-        /// Bytes of unacknowledged records above which a send fails. Default 33554432.
+        /// Memory for unacknowledged batches, each of which takes at least `batch.size`. A send
+        /// blocks while it is full. Default 33554432.
         "buffer.memory" buffer_memory: u64 = 33_554_432,
         /// Maximum unanswered requests per broker. Default 5.
         #[schemars(range(min = 1))]
@@ -49,7 +86,7 @@ settings! {
         "retry.backoff.ms" retry_backoff_ms: Millis = Millis(100),
         /// Interval between metadata refreshes when nothing fails. Default 300000.
         "metadata.max.age.ms" metadata_max_age_ms: Millis = Millis(300_000),
-        /// Limit of a batch's retry backoff, which doubles with each attempt. Default 1000.
+        /// Limit of the backoff of retries and of metadata requests, which doubles. Default 1000.
         "retry.backoff.max.ms" retry_backoff_max_ms: Millis = Millis(1000),
         /// The key hash, by its librdkafka name. Default "murmur2_random", as in Java.
         "partitioner" partitioner: Partitioner = Partitioner::Murmur2Random,
@@ -61,10 +98,67 @@ settings! {
         #[schemars(range(min = 1))]
         #[serde(deserialize_with = "positive")]
         "transaction.timeout.ms" transaction_timeout_ms: Millis = Millis(60_000),
+    } {
+        /// Time for which a send waits for metadata or for `buffer.memory`. Default 60000.
+        #[schemars(extend("x-unit" = "ms"))]
+        "max.block.ms" max_block_ms: u64,
+        /// Maximum bytes per request. A larger record fails. Default 1048576.
+        "max.request.size" max_request_size: u64,
+        /// Size of a socket's send buffer, which limits what `acks = 0` can lose; -1 means Linux's
+        /// maximum of 4 MiB. Default 131072.
+        "send.buffer.bytes" send_buffer_bytes: i64,
+        /// Pause before reconnecting to a broker. It doubles with each failure. Default 50.
+        #[schemars(extend("x-unit" = "ms"))]
+        "reconnect.backoff.ms" reconnect_backoff_ms: u64,
+        /// Limit of that pause. Default 1000, or `reconnect.backoff.ms` if that is set.
+        #[schemars(extend("x-unit" = "ms"))]
+        "reconnect.backoff.max.ms" reconnect_backoff_max_ms: u64,
+        /// Time until a connection attempt fails. It doubles with each failure. Default 10000.
+        #[schemars(extend("x-unit" = "ms"))]
+        "socket.connection.setup.timeout.ms" setup_timeout_ms: u64,
+        /// Limit of that timeout. Default 30000.
+        #[schemars(extend("x-unit" = "ms"))]
+        "socket.connection.setup.timeout.max.ms" setup_timeout_max_ms: u64,
     }
 }
 
 impl ProducerConfig {
+    pub(in crate::kafka) fn connections(&self) -> ConnectionConfig {
+        let max_in_flight = self.max_in_flight_requests_per_connection as usize;
+        connection_config!(self, self.retry_backoff_max_ms.span(), max_in_flight)
+    }
+
+    pub(in crate::kafka) fn max_block(&self) -> Span {
+        self.max_block_ms.millis_or(60_000)
+    }
+
+    pub(in crate::kafka) fn max_request_bytes(&self) -> u64 {
+        self.max_request_size.or(1_048_576)
+    }
+
+    pub(in crate::kafka) fn send_buffer(&self) -> u64 {
+        u64::try_from(self.send_buffer_bytes.or(131_072)).unwrap_or(4 << 20).max(1)
+    }
+
+    /// The Java producer raises the default to leave time for one attempt.
+    pub(in crate::kafka) fn delivery_timeout(&self) -> Span {
+        self.delivery_timeout_ms.span().max(self.linger_ms.span() + self.request_timeout_ms.span())
+    }
+
+    /// The part of `buffer.memory` that one batch takes.
+    pub(in crate::kafka) fn batch_memory(&self, record_size: u64) -> u64 {
+        self.batch_size.max(record_size + RESERVED)
+    }
+
+    /// The setting, if any, that makes every send fail.
+    pub(in crate::kafka) fn exceeded_limit(&self, record_size: u64) -> Option<&'static str> {
+        if record_size + RESERVED > self.max_request_bytes() {
+            Some("max.request.size")
+        } else {
+            (self.batch_memory(record_size) > self.buffer_memory).then_some("buffer.memory")
+        }
+    }
+
     pub(in crate::kafka) fn is_idempotent(&self) -> bool {
         self.enable_idempotence.unwrap_or(
             self.acks == Acks::All
@@ -123,6 +217,28 @@ settings! {
         "retry.backoff.ms" retry_backoff_ms: Millis = Millis(100),
         /// Interval between metadata refreshes when nothing fails. Default 300000.
         "metadata.max.age.ms" metadata_max_age_ms: Millis = Millis(300_000),
+    } {
+        /// Limit of the backoff of metadata requests, which doubles. Default 1000.
+        #[schemars(extend("x-unit" = "ms"))]
+        "retry.backoff.max.ms" retry_backoff_max_ms: u64,
+        /// Pause before reconnecting to a broker. It doubles with each failure. Default 50.
+        #[schemars(extend("x-unit" = "ms"))]
+        "reconnect.backoff.ms" reconnect_backoff_ms: u64,
+        /// Limit of that pause. Default 1000, or `reconnect.backoff.ms` if that is set.
+        #[schemars(extend("x-unit" = "ms"))]
+        "reconnect.backoff.max.ms" reconnect_backoff_max_ms: u64,
+        /// Time until a connection attempt fails. It doubles with each failure. Default 10000.
+        #[schemars(extend("x-unit" = "ms"))]
+        "socket.connection.setup.timeout.ms" setup_timeout_ms: u64,
+        /// Limit of that timeout. Default 30000.
+        #[schemars(extend("x-unit" = "ms"))]
+        "socket.connection.setup.timeout.max.ms" setup_timeout_max_ms: u64,
+    }
+}
+
+impl ConsumerConfig {
+    pub(in crate::kafka) fn connections(&self) -> ConnectionConfig {
+        connection_config!(self, self.retry_backoff_max_ms.millis_or(1000), usize::MAX)
     }
 }
 

@@ -1,8 +1,9 @@
 //! Broker and topic settings.
 
+use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::time::Span;
 
-use super::values::{if_number, positive};
+use super::values::positive;
 use super::{CleanupPolicy, Millis, unmodelled};
 
 settings! {
@@ -90,7 +91,7 @@ settings! {
         "log.flush.interval.ms" log_flush_interval_ms: Option<Millis> = None,
         /// How old records are removed. Default "delete".
         "log.cleanup.policy" log_cleanup_policy: CleanupPolicy = CleanupPolicy::Delete,
-        /// Age at which records are deleted, or -1 for no limit. Default 168.
+        /// A segment is deleted when its newest record has this age; -1 means never. Default 168.
         #[schemars(extend("x-unit" = "h"))]
         "log.retention.hours" log_retention_hours: i64 = 168,
         /// Overrides `log.retention.hours`. Default: unset.
@@ -99,7 +100,7 @@ settings! {
         /// Overrides `log.retention.minutes`. Default: unset.
         #[schemars(extend("x-unit" = "ms"))]
         "log.retention.ms" log_retention_ms: Option<i64> = None,
-        /// Size of a partition above which records are deleted, or -1 for no limit. Default -1.
+        /// Size of a partition above which segments are deleted, or -1 for no limit. Default -1.
         "log.retention.bytes" log_retention_bytes: i64 = -1,
         /// Interval between retention checks. Default 300000.
         #[schemars(range(min = 1))]
@@ -118,7 +119,7 @@ settings! {
         #[schemars(range(min = 1))]
         #[serde(deserialize_with = "positive")]
         "offsets.topic.num.partitions" offsets_topic_num_partitions: u16 = 50,
-        /// Replicas of `__consumer_offsets`, limited to the number of brokers. Default 3.
+        /// Replicas of `__consumer_offsets`. With fewer brokers, there are no groups. Default 3.
         #[schemars(range(min = 1))]
         #[serde(deserialize_with = "positive")]
         "offsets.topic.replication.factor" offsets_topic_replication_factor: u16 = 3,
@@ -130,7 +131,8 @@ settings! {
         #[schemars(range(min = 1))]
         #[serde(deserialize_with = "positive")]
         "transaction.state.log.num.partitions" transaction_state_log_num_partitions: u16 = 50,
-        /// Replicas of `__transaction_state`, limited to the number of brokers. Default 3.
+        /// Replicas of `__transaction_state`. With fewer brokers, there are no transactions.
+        /// Default 3.
         #[schemars(range(min = 1))]
         #[serde(deserialize_with = "positive")]
         "transaction.state.log.replication.factor"
@@ -157,23 +159,40 @@ settings! {
         #[schemars(range(min = 0, max = 2))]
         "transaction.version" transaction_version: u8 = 0,
     } {
-        /// The smallest `session.timeout.ms` that causes no warning. Default 6000.
-        #[serde(deserialize_with = "if_number")]
-        #[schemars(extend("x-lenient" = true))]
-        "group.min.session.timeout.ms" group_min_session_timeout_ms: Option<Millis> = None,
-        /// The largest `session.timeout.ms` that causes no warning. Default 1800000.
-        #[serde(deserialize_with = "if_number")]
-        #[schemars(extend("x-lenient" = true))]
-        "group.max.session.timeout.ms" group_max_session_timeout_ms: Option<Millis> = None,
+        /// The smallest `session.timeout.ms` with which a consumer can join. Default 6000.
+        #[schemars(extend("x-unit" = "ms"))]
+        "group.min.session.timeout.ms" group_min_session_timeout_ms: u64,
+        /// The largest `session.timeout.ms` with which a consumer can join. Default 1800000.
+        #[schemars(extend("x-unit" = "ms"))]
+        "group.max.session.timeout.ms" group_max_session_timeout_ms: u64,
+        /// Whether a broker hands over its partitions when it receives SIGTERM. Default true.
+        "controlled.shutdown.enable" controlled_shutdown_enable: bool,
+        /// Maximum size of a log segment. Default 1073741824.
+        "log.segment.bytes" log_segment_bytes: u64,
+        /// Age of a segment at which the next write starts a new one. Default 168.
+        #[schemars(extend("x-unit" = "h"))]
+        "log.roll.hours" log_roll_hours: u64,
+        /// Overrides `log.roll.hours`. Default: unset.
+        #[schemars(extend("x-unit" = "ms"))]
+        "log.roll.ms" log_roll_ms: u64,
+        /// The largest batch that a leader accepts. Default 1048588.
+        "message.max.bytes" message_max_bytes: u64,
     }
 }
 
 impl BrokerConfig {
-    /// Whether Kafka's group coordinator would accept this session timeout.
+    /// Whether the group coordinator accepts this session timeout.
     pub(in crate::kafka) fn allows_session(&self, timeout: Span) -> bool {
-        let min = self.group_min_session_timeout_ms.unwrap_or(Millis(6000));
-        let max = self.group_max_session_timeout_ms.unwrap_or(Millis(1_800_000));
-        (min.span()..=max.span()).contains(&timeout)
+        let min = self.group_min_session_timeout_ms.millis_or(6000);
+        (min..=self.group_max_session_timeout_ms.millis_or(1_800_000)).contains(&timeout)
+    }
+
+    pub(in crate::kafka) fn has_controlled_shutdown(&self) -> bool {
+        self.controlled_shutdown_enable.or(true)
+    }
+
+    pub(super) fn roll_ms(&self) -> u64 {
+        self.log_roll_ms.or(self.log_roll_hours.or(168).saturating_mul(3_600_000))
     }
 
     pub(super) fn retention_ms(&self) -> i64 {
@@ -205,13 +224,21 @@ settings! {
         "unclean.leader.election.enable" unclean_leader_election_enable: Option<bool> = None,
         /// How old records are removed. Default: `log.cleanup.policy`.
         "cleanup.policy" cleanup_policy: Option<CleanupPolicy> = None,
-        /// Age at which records are deleted, or -1. Default: `log.retention.ms`.
+        /// Age at which segments are deleted, or -1. Default: `log.retention.ms`.
         #[schemars(extend("x-unit" = "ms"))]
         "retention.ms" retention_ms: Option<i64> = None,
-        /// Size above which records are deleted, or -1. Default: `log.retention.bytes`.
+        /// Size above which segments are deleted, or -1. Default: `log.retention.bytes`.
         "retention.bytes" retention_bytes: Option<i64> = None,
         /// Adds partitions during the run: `{ at = "10s", partitions = 4 }`. Default: never.
         "grow" grow: Option<Growth> = None,
+    } {
+        /// Maximum size of a log segment. Default: `log.segment.bytes`.
+        "segment.bytes" segment_bytes: u64,
+        /// Age of a segment at which the next write starts a new one. Default: `log.roll.ms`.
+        #[schemars(extend("x-unit" = "ms"))]
+        "segment.ms" segment_ms: u64,
+        /// The largest batch that a leader accepts. Default: `message.max.bytes`.
+        "max.message.bytes" max_message_bytes: u64,
     }
 }
 
@@ -236,5 +263,32 @@ settings! {
         /// The new total. Default 2.
         #[schemars(range(min = 2, max = 10_000))]
         "partitions" partitions: u16 = 2,
+    }
+}
+
+settings! {
+    /// A move of partitions to other brokers.
+    Reassignment {
+        /// Time of the request. Default 0s.
+        "at" at: Span = Span::ZERO,
+        /// The topic's name. Default "events".
+        "topic" topic: String = "events".to_owned(),
+        /// The partition's number. Default: every partition of the topic.
+        "partition" partition: Option<u16> = None,
+        /// The new replicas, such as `["n2", "n3", "n4"]`. The first is the preferred leader.
+        "replicas" replicas: Vec<String> = Vec::new(),
+        /// Bytes per second that each broker may send, and receive, for the moving partitions.
+        /// Default: no limit.
+        #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
+        "throttle" throttle: Option<u64> = None,
+    }
+}
+
+impl Reassignment {
+    /// The new replicas, or `None` if one of the names is not that of a broker.
+    pub(in crate::kafka) fn brokers(&self) -> Option<Vec<NodeId>> {
+        let parse = |name: &String| name.strip_prefix('n')?.parse::<u32>().ok()?.checked_sub(1);
+        self.replicas.iter().map(|name| parse(name).map(NodeId)).collect()
     }
 }

@@ -1,12 +1,22 @@
 //! Settings, with the names and defaults of Apache Kafka 3.9.
 
 /// Declares a settings table. Each line is `"name" field: Type = default`. A second block holds
-/// private fields.
+/// private, [lenient](values::Lenient) fields, whose readers apply the defaults.
 macro_rules! settings {
+    (@invalid $table:ident) => {};
+    (@invalid $table:ident $($key:literal $field:ident)+) => {
+        impl $table {
+            /// The lenient keys whose values are invalid.
+            pub(super) fn invalid_keys(&self) -> impl Iterator<Item = &'static str> {
+                let keys = [$(($key, self.$field == super::values::Lenient::Invalid)),+];
+                keys.into_iter().filter_map(|(key, is_invalid)| is_invalid.then_some(key))
+            }
+        }
+    };
     ($(#[$outer:meta])* $table:ident {
         $($(#[$inner:meta])* $name:literal $field:ident: $type:ty = $default:expr,)*
     } $({
-        $($(#[$doc:meta])* $key:literal $private:ident: $kind:ty = $value:expr,)*
+        $($(#[$doc:meta])* $key:literal $private:ident: $kind:ty,)*
     })?) => {
         #[derive(Clone, Debug, PartialEq, Eq, Hash)]
         #[derive(serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
@@ -15,14 +25,21 @@ macro_rules! settings {
         #[non_exhaustive]
         pub struct $table {
             $($(#[$inner])* #[serde(rename = $name)] pub $field: $type,)*
-            $($($(#[$doc])* #[serde(rename = $key)] pub(super) $private: $kind,)*)?
+            $($(
+                $(#[$doc])*
+                #[serde(rename = $key)]
+                #[schemars(extend("x-lenient" = true))]
+                pub(super) $private: super::values::Lenient<$kind>,
+            )*)?
         }
 
         impl Default for $table {
             fn default() -> Self {
-                Self { $($field: $default,)* $($($private: $value,)*)? }
+                Self { $($field: $default,)* $($($private: super::values::Lenient::Unset,)*)? }
             }
         }
+
+        settings!(@invalid $table $($($key $private)*)?);
     };
 }
 
@@ -39,8 +56,9 @@ use rehearsal_sim::protocol::{self, Remark};
 use rehearsal_sim::random::Stream;
 use rehearsal_sim::time::Span;
 
+pub(super) use clients::ConnectionConfig;
 pub use clients::{ConsumerConfig, ProducerConfig, SinkConfig, SourceConfig};
-pub use cluster::{BrokerConfig, Growth, TopicConfig};
+pub use cluster::{BrokerConfig, Growth, Reassignment, TopicConfig};
 pub use values::{
     Acks, CleanupPolicy, CommitOrder, IsolationLevel, Millis, OffsetReset, Partitioner, Strategy,
 };
@@ -61,18 +79,25 @@ settings! {
         "topic" topic: Vec<TopicConfig> = vec![TopicConfig::default()],
         /// The `broker.rack` of each broker, in order. Default: no racks.
         "racks" racks: Vec<String> = Vec::new(),
+        /// Partition reassignments, as with `kafka-reassign-partitions.sh`. Default: none.
+        "reassign" reassign: Vec<Reassignment> = Vec::new(),
         /// The application on the producer nodes.
         "source" source: SourceConfig = SourceConfig::default(),
         /// The application on the consumer nodes.
         "sink" sink: SinkConfig = SinkConfig::default(),
         /// Size of a record in bytes. Default 100.
-        #[schemars(range(min = 1, max = 1_048_576))]
+        #[schemars(range(min = 1, max = 100_000_000))]
         #[serde(deserialize_with = "positive")]
         "record_size" record_size: u64 = 100,
-        /// Time until the operating system writes a broker's page cache to disk. A crash loses
-        /// the cache; "0s" approximates a process crash on a host that stays up. Default 30s
-        /// (Linux's `vm.dirty_expire_centisecs`).
+        /// Time until the operating system writes a broker's page cache to disk. `crash` and
+        /// `power_off` lose the cache, while `kill` and `stop` keep it. Default 30s (Linux's
+        /// `vm.dirty_expire_centisecs`).
         "writeback" writeback: Span = Span::secs(30),
+        /// Bytes not yet on disk at which a broker's writes block. Writeback starts at half of
+        /// that. Default 3200000000 (Linux's `vm.dirty_ratio` of 20%, on a host with 16 GB).
+        #[schemars(range(min = 1))]
+        #[serde(deserialize_with = "positive")]
+        "dirty_bytes" dirty_bytes: u64 = 3_200_000_000,
         /// Runs with more records than this skip the `no_log_anomalies` check. Default 20000.
         "history_limit" history_limit: u64 = 20_000,
     }
@@ -88,11 +113,6 @@ impl Config {
         (0..).zip(&self.topic)
     }
 
-    /// Whether a record exceeds the default `max.request.size`, with the headers that Java reserves.
-    pub(super) fn has_oversized_records(&self) -> bool {
-        self.record_size + 87 > 1_048_576
-    }
-
     /// Returns a partition's name, such as `events-0`.
     pub fn partition_name(&self, partition: TopicPartition) -> String {
         let topic = self.topic.get(usize::from(partition.topic));
@@ -104,20 +124,20 @@ impl Config {
 
     /// Applies the broker's defaults to a topic.
     ///
-    /// Internal topics get at most one partition and one replica per broker. Further partitions
-    /// would repeat the same placements and fail over together.
+    /// Internal topics get at most one partition per broker. Further partitions would repeat the
+    /// same placements and fail over together.
     pub(super) fn policy(&self, id: TopicId, brokers: u16) -> Policy {
         let broker = &self.broker;
         let topic = self.topic.get(usize::from(id));
         let (partitions, replicas, min_isr) = match id {
             OFFSETS => (
                 broker.offsets_topic_num_partitions.min(brokers),
-                broker.offsets_topic_replication_factor.min(brokers),
+                broker.offsets_topic_replication_factor,
                 broker.min_insync_replicas,
             ),
             TRANSACTIONS => (
                 broker.transaction_state_log_num_partitions.min(brokers),
-                broker.transaction_state_log_replication_factor.min(brokers),
+                broker.transaction_state_log_replication_factor,
                 broker.transaction_state_log_min_isr,
             ),
             _ => (
@@ -135,12 +155,20 @@ impl Config {
         Policy {
             partitions,
             replicas,
-            min_isr: min_isr.min(replicas).into(),
+            min_isr: min_isr.into(),
             unclean_election: id != TRANSACTIONS
                 && unclean.unwrap_or(broker.unclean_leader_election_enable),
             cleanup: cleanup.unwrap_or(CleanupPolicy::Compact),
             retention: u64::try_from(retention).ok().map(|ms| Millis(ms).span()),
             retention_bytes: u64::try_from(bytes).ok(),
+            segment_bytes: topic
+                .and_then(|t| t.segment_bytes.get())
+                .unwrap_or(broker.log_segment_bytes.or(1 << 30)),
+            segment_age: Millis(topic.and_then(|t| t.segment_ms.get()).unwrap_or(broker.roll_ms()))
+                .span(),
+            max_batch_bytes: topic
+                .and_then(|t| t.max_message_bytes.get())
+                .unwrap_or(broker.message_max_bytes.or(1_048_588)),
         }
     }
 
@@ -168,6 +196,9 @@ pub(super) struct Policy {
     pub(super) cleanup: CleanupPolicy,
     pub(super) retention: Option<Span>,
     pub(super) retention_bytes: Option<u64>,
+    pub(super) segment_bytes: u64,
+    pub(super) segment_age: Span,
+    pub(super) max_batch_bytes: u64,
 }
 
 impl protocol::Config for Config {
@@ -195,7 +226,7 @@ metric.records_lost = { max = 0 }
     }
 
     fn review_nested(&self, _: Span) -> Vec<(String, Remark)> {
-        unused::settings(self)
+        [review::nested(self), unused::settings(self)].concat()
     }
 
     fn review_cluster(&self, counts: &[u32]) -> Vec<Remark> {
@@ -212,5 +243,9 @@ metric.records_lost = { max = 0 }
 
     fn vary(self, rng: &mut Stream, _: Span) -> Self {
         vary::settings(self, rng)
+    }
+
+    fn vary_cluster(self, rng: &mut Stream, brokers: u32) -> Self {
+        vary::reassignments(self, rng, brokers)
     }
 }

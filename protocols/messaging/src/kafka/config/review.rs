@@ -3,7 +3,8 @@
 use rehearsal_protocols_common::limits;
 use rehearsal_sim::protocol::Remark;
 
-use super::{Acks, Config, OFFSETS, TRANSACTIONS};
+use super::{Acks, Config, OFFSETS, ProducerConfig, Reassignment, TRANSACTIONS};
+use crate::kafka::record::BATCH_HEADER;
 
 const MAX_TOPICS: usize = 100;
 const MAX_BROKERS: u16 = 100;
@@ -18,27 +19,35 @@ fn warning(key: &'static str, message: &str, help: &str) -> Remark {
     Remark { is_error: false, ..error(key, message, help) }
 }
 
-/// Settings that work in this model, although Kafka would refuse requests.
+/// Settings that Kafka starts with, but that make requests fail.
 fn refused(config: &Config) -> impl Iterator<Item = Remark> {
-    let session = (!config.broker.allows_session(config.consumer.session_timeout_ms.span())).then(|| {
+    let Config { broker, producer, consumer, record_size, .. } = config;
+    let session = (!broker.allows_session(consumer.session_timeout_ms.span())).then(|| {
         warning(
             "consumer.session.timeout.ms",
-            "Kafka would not let a consumer with this `session.timeout.ms` join, but the model does",
+            "Kafka does not let a consumer with this `session.timeout.ms` join",
             "the broker's `group.min.session.timeout.ms` and `group.max.session.timeout.ms` \
              (6000 and 1800000 by default) must allow it",
         )
     });
-    let size = config.has_oversized_records().then(|| {
-        warning(
-            "record_size",
-            "Kafka would refuse records of this size by default, but the model accepts them",
-            "with its headers, a record must fit into `max.request.size`, 1048576 by default",
-        )
-    });
+    let is_rejected = |(id, _)| {
+        let policy = config.policy(id, MAX_BROKERS);
+        BATCH_HEADER + record_size > policy.max_batch_bytes.min(policy.segment_bytes)
+    };
+    let size = if let Some(key) = producer.exceeded_limit(*record_size) {
+        let message = format!("every send fails, because one batch exceeds `{key}`");
+        let help = format!("raise `producer.{key}`, or reduce `record_size` or `batch.size`");
+        Some(warning("record_size", &message, &help))
+    } else {
+        config.topics().any(is_rejected).then(|| {
+            let help = "raise `message.max.bytes` or `log.segment.bytes`, or the topic's override";
+            warning("record_size", "Kafka's brokers reject records of this size", help)
+        })
+    };
     session.into_iter().chain(size)
 }
 
-/// Kafka creates an internal topic only when it has enough brokers. The model uses fewer replicas.
+/// Kafka creates an internal topic only when it has enough brokers.
 fn internal_topics(config: &Config, brokers: u32, consumers: u32) -> impl Iterator<Item = Remark> {
     let (broker, is_transactional) = (&config.broker, config.producer.transactional_id.is_some());
     let topics = [
@@ -52,8 +61,8 @@ fn internal_topics(config: &Config, brokers: u32, consumers: u32) -> impl Iterat
     let lacking = topics.into_iter().filter(move |topic| topic.2 && u32::from(topic.1) > brokers);
     lacking.map(move |(name, replicas, _)| {
         let message = format!(
-            "Kafka could not create an internal topic, because `{name}.replication.factor` is \
-             {replicas} and `cluster.brokers` is {brokers}; the model uses fewer replicas"
+            "Kafka cannot create an internal topic, because `{name}.replication.factor` is \
+             {replicas} and `cluster.brokers` is {brokers}"
         );
         let help = format!("add brokers, or set `broker.{name}.replication.factor = {brokers}`");
         warning("cluster.brokers", &message, &help)
@@ -89,8 +98,8 @@ pub(super) fn settings(config: &Config) -> Vec<Remark> {
             "reduce the timeout, or raise the broker's limit",
         ),
         (
-            producer.delivery_timeout_ms.span()
-                < producer.linger_ms.span() + producer.request_timeout_ms.span(),
+            producer.delivery_timeout_ms.span() < producer.delivery_timeout()
+                && producer.delivery_timeout_ms != ProducerConfig::default().delivery_timeout_ms,
             "producer.delivery.timeout.ms",
             "`delivery.timeout.ms` must be at least `linger.ms` + `request.timeout.ms`",
             "raise it, or reduce `request.timeout.ms`",
@@ -118,6 +127,46 @@ pub(super) fn settings(config: &Config) -> Vec<Remark> {
     let broken = rules.into_iter().filter(|rule| rule.0);
     let errors = broken.map(|(_, key, message, help)| error(key, message, help));
     errors.chain(topics(config)).chain(refused(config)).collect()
+}
+
+/// Checks the keys of the reassignments, and reports lenient keys with invalid values.
+pub(super) fn nested(config: &Config) -> Vec<(String, Remark)> {
+    let mut remarks = Vec::new();
+    let mut report = |table: String, keys: &mut dyn Iterator<Item = &'static str>| {
+        for key in keys {
+            let message = format!("`{key}` has an invalid value, so its default applies");
+            remarks.push((table.clone(), warning(key, &message, "write the value literally")));
+        }
+    };
+    report("broker".to_owned(), &mut config.broker.invalid_keys());
+    report("producer".to_owned(), &mut config.producer.invalid_keys());
+    report("consumer".to_owned(), &mut config.consumer.invalid_keys());
+    for (id, topic) in config.topics() {
+        report(format!("topic[{id}]"), &mut topic.invalid_keys());
+    }
+    for (index, step) in config.reassign.iter().enumerate() {
+        remarks.extend(reassignment(config, step).map(|it| (format!("reassign[{index}]"), it)));
+    }
+    remarks
+}
+
+fn reassignment(config: &Config, step: &Reassignment) -> Option<Remark> {
+    let Some(id) = config.topic_id(&step.topic) else {
+        let message = format!("there is no topic {:?}", step.topic);
+        return Some(error("topic", &message, "use the `name` of a topic"));
+    };
+    let grown = config.topic[usize::from(id)].grow.as_ref().filter(|grow| grow.at <= step.at);
+    let count = grown.map_or(config.policy(id, MAX_BROKERS).partitions, |grow| grow.partitions);
+    if let Some(number) = step.partition.filter(|number| *number >= count) {
+        let message = format!("topic {:?} has no partition {number} at that time", step.topic);
+        return Some(error("partition", &message, &format!("use 0 to {}", count - 1)));
+    }
+    let brokers = step.brokers().unwrap_or_default();
+    let repeats = (0..brokers.len()).any(|index| brokers[..index].contains(&brokers[index]));
+    (brokers.is_empty() || repeats).then(|| {
+        let help = r#"for example, write `replicas = ["n2", "n3"]`"#;
+        error("replicas", "`replicas` must name one or more different brokers", help)
+    })
 }
 
 fn topics(config: &Config) -> Option<Remark> {
@@ -155,6 +204,12 @@ pub(super) fn cluster(config: &Config, counts: &[u32]) -> Vec<Remark> {
         remarks.push(error("racks", &message, "name the rack of every broker"));
     }
     remarks.extend(internal_topics(config, brokers, counts[3]));
+    let mut targets = config.reassign.iter().filter_map(Reassignment::brokers).flatten();
+    if let Some(missing) = targets.find(|broker| broker.0 >= brokers) {
+        let number = missing.0 + 1;
+        let message = format!("a reassignment names n{number}, but `cluster.brokers` is {brokers}");
+        remarks.push(error("reassign", &message, "add brokers, or change `replicas`"));
+    }
     let (mut all_partitions, mut all_replicas) = (0_u32, 0_u32);
     for (id, topic) in config.topics().take(MAX_TOPICS) {
         let policy = config.policy(id, MAX_BROKERS);
@@ -192,6 +247,7 @@ pub(super) fn overrides(own: &Config, common: &Config) -> Vec<Remark> {
     };
     let differences = [
         ("topic", "topics", own.topic != common.topic),
+        ("reassign", "reassignments", own.reassign != common.reassign),
         ("racks", "racks", own.racks != common.racks),
         (
             "source",

@@ -20,7 +20,7 @@ pub(super) const BROKER: &str = "\
     log.dir.failure.timeout.ms log.dirs log.flush.offset.checkpoint.interval.ms \
     log.flush.scheduler.interval.ms log.flush.start.offset.checkpoint.interval.ms log.index.* \
     log.local.* log.message.* log.preallocate log.roll.* log.segment.* max.connection* \
-    max.incremental.fetch.session.cache.slots max.request.partition.size.limit message.max.bytes \
+    max.incremental.fetch.session.cache.slots max.request.partition.size.limit \
     metadata.* metric.reporters metrics.* node.id num.io.threads num.network.threads \
     num.recovery.threads.per.data.dir num.replica.* offset.metadata.max.bytes \
     offsets.commit.required.acks offsets.load.buffer.size offsets.retention.* \
@@ -39,17 +39,17 @@ pub(super) const TOPIC: &str = "\
     compression.* confluent.* delete.retention.ms file.delete.delay.ms flush.messages flush.ms \
     follower.replication.throttled.replicas index.interval.bytes \
     leader.replication.throttled.replicas local.retention.* max.compaction.lag.ms \
-    max.message.bytes message.* min.cleanable.dirty.ratio min.compaction.lag.ms preallocate \
+    message.* min.cleanable.dirty.ratio min.compaction.lag.ms preallocate \
     remote.* segment.*";
 
 pub(super) const PRODUCER: &str = "\
     auto.include.jmx.reporter basic.auth.* bootstrap.servers client.dns.lookup client.id \
     client.rack compression.* config.providers* confluent.* connections.max.idle.ms \
-    enable.metrics.push interceptor.classes key.serializer max.block.ms max.request.size \
+    enable.metrics.push interceptor.classes key.serializer \
     metadata.max.idle.ms metadata.recovery.* metric.reporters metrics.* \
     partitioner.adaptive.partitioning.enable partitioner.availability.timeout.ms \
-    partitioner.class receive.buffer.bytes reconnect.backoff.max.ms reconnect.backoff.ms sasl.* \
-    schema.registry.* security.* send.buffer.bytes socket.* ssl.* value.serializer";
+    partitioner.class receive.buffer.bytes sasl.* \
+    schema.registry.* security.* socket.* ssl.* value.serializer";
 
 pub(super) const CONSUMER: &str = "\
     allow.auto.create.topics auto.include.jmx.reporter basic.auth.* bootstrap.servers check.crcs \
@@ -57,5 +57,5 @@ pub(super) const CONSUMER: &str = "\
     connections.max.idle.ms default.api.timeout.ms enable.metrics.push exclude.internal.topics \
     fetch.max.bytes group.id group.protocol group.remote.assignor interceptor.classes \
     key.deserializer metadata.recovery.* metric.reporters metrics.* receive.buffer.bytes \
-    reconnect.backoff.max.ms reconnect.backoff.ms retry.backoff.max.ms sasl.* schema.registry.* \
+    sasl.* schema.registry.* \
     security.* send.buffer.bytes socket.* ssl.* value.deserializer";

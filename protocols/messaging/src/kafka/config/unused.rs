@@ -52,9 +52,9 @@ impl Unused<'_> {
             producer.acks == Acks::None,
             "with `acks = 0`, which never retries", "set `producer.acks`" =>
                 "producer.retries" producer.retries;
-            producer.acks == Acks::None || producer.retries == 0,
-            "without retries", "set `producer.retries`, and `producer.acks` to 1 or \"all\"" =>
-                "producer.retry.backoff.max.ms" producer.retry_backoff_max_ms;
+            producer.acks != Acks::None,
+            "in this model unless `acks` is 0", "set `producer.acks = 0`" =>
+                "producer.send.buffer.bytes" producer.send_buffer_bytes;
             producer.partitioner_ignore_keys,
             "when keys are ignored", "remove `producer.partitioner.ignore.keys`" =>
                 "producer.partitioner" producer.partitioner;
@@ -86,6 +86,9 @@ impl Unused<'_> {
             broker.log_retention_ms.is_none() && broker.log_retention_minutes.is_some(),
             "because `log.retention.minutes` overrides it", "remove one of them" =>
                 "broker.log.retention.hours" broker.log_retention_hours;
+            broker.log_roll_ms.get().is_some(),
+            "because `log.roll.ms` overrides it", "remove one of them" =>
+                "broker.log.roll.hours" broker.log_roll_hours;
             syncs_every_write,
             "when every write is synced", "remove `broker.log.flush.interval.messages`" =>
                 "writeback" writeback,
@@ -129,6 +132,16 @@ impl Unused<'_> {
             "because every topic overrides it or is only compacted",
             "set the topic's `retention.bytes` and `cleanup.policy`" =>
                 "broker.log.retention.bytes" broker.log_retention_bytes;
+            all(&|topic| topic.segment_bytes.get().is_some()),
+            "because every topic overrides it", "set the topic's `segment.bytes`" =>
+                "broker.log.segment.bytes" broker.log_segment_bytes;
+            all(&|topic| topic.segment_ms.get().is_some()),
+            "because every topic overrides it", "set the topic's `segment.ms`" =>
+                "broker.log.roll.ms" broker.log_roll_ms,
+                "broker.log.roll.hours" broker.log_roll_hours;
+            all(&|topic| topic.max_message_bytes.get().is_some()),
+            "because every topic overrides it", "set the topic's `max.message.bytes`" =>
+                "broker.message.max.bytes" broker.message_max_bytes;
             all(&never_deletes),
             "because every topic is only compacted", "set `cleanup.policy = \"compact,delete\"`" =>
                 "broker.log.retention.check.interval.ms" broker.log_retention_check_interval_ms;

@@ -1,11 +1,12 @@
 //! The types of setting values.
 
 use std::borrow::Cow;
+use std::str::FromStr;
 
 use rehearsal_sim::time::Span;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::Error as _;
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// A duration in milliseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -56,21 +57,66 @@ pub(super) fn positive<'de, D: Deserializer<'de>, T: Number + Deserialize<'de>>(
     if value == T::ZERO { Err(D::Error::custom("the value must be at least 1")) } else { Ok(value) }
 }
 
-/// Treats a value that is not a number, such as `${env:TIMEOUT}`, as unset. Earlier versions accepted
-/// any value for these keys.
-pub(super) fn if_number<'de, D: Deserializer<'de>>(input: D) -> Result<Option<Millis>, D::Error> {
-    #[derive(Deserialize)]
-    #[serde(untagged)]
-    enum Written {
-        Number(Millis),
-        Text(String),
-        Other(serde::de::IgnoredAny),
+/// A setting whose invalid values, such as `${env:TIMEOUT}`, cause only a warning. Earlier versions
+/// did not model these keys and accepted any value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Lenient<T> {
+    Unset,
+    Valid(T),
+    Invalid,
+}
+
+impl<T> Lenient<T> {
+    pub(super) fn get(self) -> Option<T> {
+        if let Lenient::Valid(value) = self { Some(value) } else { None }
     }
-    Ok(match Written::deserialize(input)? {
-        Written::Number(millis) => Some(millis),
-        Written::Text(text) => text.parse().ok().map(Millis),
-        Written::Other(_) => None,
-    })
+
+    pub(super) fn or(self, default: T) -> T {
+        self.get().unwrap_or(default)
+    }
+}
+
+impl Lenient<u64> {
+    pub(super) fn millis_or(self, default: u64) -> Span {
+        Millis(self.or(default)).span()
+    }
+}
+
+impl<T: Copy + Serialize> Serialize for Lenient<T> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        self.get().serialize(serializer)
+    }
+}
+
+impl<'de, T: Deserialize<'de> + FromStr> Deserialize<'de> for Lenient<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        #[derive(Deserialize)]
+        #[serde(untagged)]
+        enum Written<T> {
+            Value(Option<T>),
+            Text(String),
+            Other(serde::de::IgnoredAny),
+        }
+        Ok(match Written::deserialize(deserializer)? {
+            Written::Value(value) => value.map_or(Lenient::Unset, Lenient::Valid),
+            Written::Text(text) => text.parse().map_or(Lenient::Invalid, Lenient::Valid),
+            Written::Other(_) => Lenient::Invalid,
+        })
+    }
+}
+
+impl<T: JsonSchema> JsonSchema for Lenient<T> {
+    fn inline_schema() -> bool {
+        true
+    }
+
+    fn schema_name() -> Cow<'static, str> {
+        Option::<T>::schema_name()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        Option::<T>::json_schema(generator)
+    }
 }
 
 /// The replicas that must have a record before it is acknowledged.

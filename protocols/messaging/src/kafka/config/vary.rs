@@ -3,7 +3,8 @@
 use rehearsal_sim::random::Stream;
 use rehearsal_sim::time::Span;
 
-use super::{Acks, CleanupPolicy, Config, IsolationLevel, Millis, Strategy};
+use super::values::Lenient;
+use super::{Acks, CleanupPolicy, Config, IsolationLevel, Millis, Reassignment, Strategy};
 
 fn pick<T: Copy>(rng: &mut Stream, choices: &[T]) -> T {
     choices[rng.index(choices.len())]
@@ -42,5 +43,32 @@ pub(super) fn settings(mut config: Config, rng: &mut Stream) -> Config {
     consumer.auto_commit_interval_ms = Millis(pick(rng, &[300, 5000]));
     consumer.max_poll_records = pick(rng, &[20, 500]);
     sink.process_time = Span::millis(pick(rng, &[0, 2]));
+
+    broker.controlled_shutdown_enable = Lenient::Valid(rng.below(4) > 0);
+    broker.log_roll_ms = Lenient::Valid(pick(rng, &[200, 1000]));
+    if rng.below(5) == 0 {
+        producer.buffer_memory = 4 * producer.batch_size;
+        producer.max_block_ms = Lenient::Valid(pick(rng, &[20, 60_000]));
+    }
+    producer.max_request_size = pick(rng, &[Lenient::Unset, Lenient::Valid(600)]);
+    producer.send_buffer_bytes = pick(rng, &[Lenient::Unset, Lenient::Valid(1000)]);
+    config.dirty_bytes = pick(rng, &[2000, config.dirty_bytes, config.dirty_bytes]);
+    config
+}
+
+/// Moves the first topic up to three times in the first seconds, to two or three brokers.
+pub(super) fn reassignments(mut config: Config, rng: &mut Stream, brokers: u32) -> Config {
+    let Some(topic) = config.topic.first().filter(|_| brokers > 1) else { return config };
+    for _ in 0..pick(rng, &[0, 0, 0, 1, 2, 3]) {
+        let (first, count) = (rng.below(brokers.into()), pick(rng, &[2, 3, 3]).min(brokers));
+        let name = |offset| format!("n{}", (first + u64::from(offset)) % u64::from(brokers) + 1);
+        config.reassign.push(Reassignment {
+            at: Span::millis(rng.below(7000)),
+            topic: topic.name.clone(),
+            partition: pick(rng, &[None, Some(0)]),
+            replicas: (0..count).map(name).collect(),
+            throttle: pick(rng, &[None, Some(1000)]),
+        });
+    }
     config
 }

@@ -10,7 +10,7 @@ use rehearsal_sim::time::LocalTime;
 use super::Consumer;
 use crate::kafka::api::{Data, Fetch, Position, Reader, Request, Response};
 use crate::kafka::config::{IsolationLevel, OffsetReset};
-use crate::kafka::network::{Call, Lane};
+use crate::kafka::network::Lane;
 use crate::kafka::record::{Batch, Body};
 use crate::kafka::{Fx, Record, Role, TopicPartition};
 
@@ -141,7 +141,7 @@ impl Consumer {
                     });
                 }
             }
-            if !positions.is_empty() {
+            if !positions.is_empty() && self.network.is_ready(broker, fx) {
                 let request = Request::Fetch(Fetch {
                     reader: Reader::Consumer(self.config.isolation_level),
                     max_wait: self.config.fetch_max_wait_ms.span(),
@@ -160,13 +160,7 @@ impl Consumer {
         }
     }
 
-    pub(super) fn on_fetched(
-        &mut self,
-        call: &Call,
-        fetch: &Fetch,
-        response: &Response,
-        fx: &mut Fx<'_>,
-    ) {
+    pub(super) fn on_fetched(&mut self, fetch: &Fetch, response: &Response, fx: &mut Fx<'_>) {
         for (index, &Position { partition, offset, .. }) in fetch.positions.iter().enumerate() {
             let cursor = self.cursors.get_mut(&partition);
             let Some(cursor) = cursor.filter(|c| c.next == offset && !c.needs_committed_offset)
@@ -175,7 +169,7 @@ impl Consumer {
             };
             let Some(fetched) = response.fetched(index) else {
                 cursor.retry_at = fx.now() + self.discovery.backoff;
-                self.discovery.invalidate(call.to);
+                self.discovery.expire();
                 continue;
             };
             cursor.end_offsets = Some((fetched.high_watermark, fetched.last_stable));

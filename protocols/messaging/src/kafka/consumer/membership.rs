@@ -5,6 +5,7 @@
 
 use std::collections::VecDeque;
 
+use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::time::{LocalTime, Span};
 
 use super::assignor::withhold_moved;
@@ -60,12 +61,19 @@ pub(super) struct Membership {
     was_rejected: bool,
     /// The member rejoins when the cluster no longer has this many partitions.
     assigned_from: Option<usize>,
-    commits: VecDeque<(GroupMember, Offsets)>,
-    /// When a poll last returned records. An empty poll stands for one that is still blocked.
-    pub(super) busy_since: Option<LocalTime>,
+    pub(super) commits: VecDeque<(GroupMember, Offsets)>,
+    last_poll: Option<LocalTime>,
+    /// Since when the connection to the coordinator has not been ready.
+    unreachable_since: Option<LocalTime>,
     last_heartbeat: LocalTime,
     last_auto_commit: LocalTime,
     retry_at: LocalTime,
+}
+
+impl Membership {
+    pub(super) fn has_left(&self) -> bool {
+        matches!(self.phase, Phase::Unsubscribed | Phase::Evicted)
+    }
 }
 
 impl Consumer {
@@ -84,8 +92,48 @@ impl Consumer {
 
     /// Commits offsets for the group. [`ConsumerEvent::Committed`] or `CommitFailed` follows.
     pub fn commit(&mut self, offsets: Offsets, fx: &mut Fx<'_>) {
-        self.group.commits.push_back((self.group.member, offsets));
+        if self.group.phase == Phase::Evicted {
+            self.fail_commit(fx);
+        } else {
+            self.group.commits.push_back((self.group.member, offsets));
+        }
         self.run(fx);
+    }
+
+    fn fail_commit(&mut self, fx: &mut Fx<'_>) {
+        fx.count("commits_failed", 1);
+        self.events.push_back(ConsumerEvent::CommitFailed);
+    }
+
+    /// Like Java's `commitSync`, which fails during a rebalance instead of waiting for its end.
+    pub(in crate::kafka) fn commit_now(&mut self, fx: &mut Fx<'_>) {
+        if self.is_rebalancing() {
+            self.fail_commit(fx);
+        } else {
+            self.commit(self.positions(), fx);
+        }
+    }
+
+    /// Whether the member is between its JoinGroup and its assignment.
+    pub fn is_rebalancing(&self) -> bool {
+        matches!(self.group.phase, Phase::Joining | Phase::Syncing(_))
+    }
+
+    /// Whether the member has its assignment and knows of no further rebalance.
+    pub fn is_stable(&self) -> bool {
+        self.group.phase == Phase::Stable
+    }
+
+    /// The heartbeat thread leaves the group if the application, or the whole process, has not
+    /// polled for `max.poll.interval.ms`. It does not run during a join.
+    fn check_poll_interval(&mut self, fx: &mut Fx<'_>) {
+        if let Some(last) = self.group.last_poll
+            && !self.group.has_left()
+            && self.group.phase != Phase::Joining
+            && self.network.alarm.is_due(last + self.config.max_poll_interval_ms.span(), fx)
+        {
+            self.leave(fx);
+        }
     }
 
     fn is_static(&self) -> bool {
@@ -94,6 +142,14 @@ impl Consumer {
 
     /// The part of a poll that changes the assignment and commits automatically.
     pub(super) fn poll_group(&mut self, fx: &mut Fx<'_>) {
+        if self.group.phase == Phase::Unsubscribed {
+            return;
+        }
+        self.check_poll_interval(fx);
+        self.group.last_poll = Some(fx.now());
+        // Wakes an idle application, which stands for the timeout of a poll without records.
+        let timeout = Span(self.config.max_poll_interval_ms.span().0 / 4);
+        self.network.alarm.is_due(fx.now() + timeout, fx);
         let is_eager = self.assignor.is_none()
             && self.config.partition_assignment_strategy != Strategy::CooperativeSticky;
         match self.group.phase.clone() {
@@ -109,7 +165,8 @@ impl Consumer {
                 }
             }
             Phase::Assigned(partitions) => {
-                self.auto_commit();
+                // Java does not commit here, so the next owner repeats what this member has
+                // processed since it rejoined.
                 let has_revoked = self.release(&partitions, ConsumerEvent::Revoked);
                 self.group.phase = if has_revoked { Phase::Rejoin } else { Phase::Stable };
                 let added: Vec<_> = partitions
@@ -140,7 +197,7 @@ impl Consumer {
     }
 
     /// Commits the positions, whether or not the application has processed the records.
-    fn auto_commit(&mut self) {
+    pub(super) fn auto_commit(&mut self) {
         let offsets = self.positions();
         if self.config.enable_auto_commit && !offsets.is_empty() {
             self.group.commits.push_back((self.group.member, offsets));
@@ -165,10 +222,11 @@ impl Consumer {
     /// Stops heartbeats. A static member sends no LeaveGroup and keeps its session.
     pub(super) fn leave(&mut self, fx: &mut Fx<'_>) {
         let member = self.group.member;
-        if !matches!(self.group.phase, Phase::Unsubscribed | Phase::Evicted) {
+        if !self.group.has_left() {
             self.group.phase = Phase::Evicted;
-            if let Some(to) =
-                self.discovery.coordinator(OFFSETS, member.group).filter(|_| !self.is_static())
+            if let Some(to) = self.discovery.coordinator(OFFSETS, member.group)
+                && !self.is_static()
+                && self.network.is_ready(to, fx)
             {
                 self.network.send(
                     to,
@@ -182,14 +240,10 @@ impl Consumer {
     }
 
     pub(super) fn contact_coordinator(&mut self, fx: &mut Fx<'_>) {
-        let max_poll_interval = self.config.max_poll_interval_ms.span();
-        if self
-            .group
-            .busy_since
-            .is_some_and(|since| self.network.alarm.is_due(since + max_poll_interval, fx))
-        {
-            self.leave(fx);
+        if self.group.has_left() && self.group.commits.is_empty() {
+            return;
         }
+        self.check_poll_interval(fx);
         let count = self.discovery.metadata.partitions.len();
         if self.group.phase == Phase::Stable
             && self.group.assigned_from.is_some_and(|old| old != count)
@@ -199,14 +253,33 @@ impl Consumer {
         if self.network.is_idle(Lane::Coordinator)
             && self.network.alarm.is_due(self.group.retry_at, fx)
             && let Some(to) = self.discovery.coordinator(OFFSETS, self.group.member.group)
+            && self.reaches_coordinator(to, fx)
             && let Some(request) = self.next_request(fx)
         {
             let timeout = match request {
-                Request::JoinGroup(..) => max_poll_interval + JOIN_MARGIN,
-                _ => self.config.request_timeout_ms.min(self.config.session_timeout_ms).span(),
+                Request::JoinGroup(..) => self.config.max_poll_interval_ms.span() + JOIN_MARGIN,
+                _ => self.coordinator_timeout(),
             };
             self.network.send(to, Lane::Coordinator, request, timeout, fx);
         }
+    }
+
+    fn coordinator_timeout(&self) -> Span {
+        self.config.request_timeout_ms.min(self.config.session_timeout_ms).span()
+    }
+
+    /// Whether the connection is ready. If it stays unready, the member looks for a new coordinator.
+    fn reaches_coordinator(&mut self, coordinator: NodeId, fx: &mut Fx<'_>) -> bool {
+        if self.network.is_ready(coordinator, fx) {
+            self.group.unreachable_since = None;
+            return true;
+        }
+        let timeout = self.coordinator_timeout();
+        let since = self.group.unreachable_since.get_or_insert(fx.now());
+        if self.network.alarm.every(timeout, since, fx) {
+            self.discovery.forget_coordinator();
+        }
+        false
     }
 
     fn next_request(&mut self, fx: &mut Fx<'_>) -> Option<Request> {
@@ -292,20 +365,27 @@ impl Consumer {
                 Error::UnknownMemberId | Error::IllegalGeneration,
                 Request::OffsetCommit(member, _),
             ) => {
-                fx.count("commits_failed", 1);
                 group.commits.pop_front();
-                self.events.push_back(ConsumerEvent::CommitFailed);
                 if *member == group.member && member.generation > 0 {
                     group.phase = Phase::Evicted;
                 }
+                self.fail_commit(fx);
             }
+            (Error::RebalanceInProgress, Request::OffsetCommit(..)) => {
+                group.commits.pop_front();
+                if group.phase == Phase::Stable {
+                    group.phase = Phase::Rejoin;
+                }
+                self.fail_commit(fx);
+            }
+            (Error::InvalidSessionTimeout, _) => fx.exit("the broker refused session.timeout.ms"),
             (Error::UnknownMemberId | Error::IllegalGeneration, _) => group.phase = Phase::Evicted,
             (Error::RebalanceInProgress, _) if group.phase == Phase::Stable => {
                 group.phase = Phase::Rejoin;
             }
             _ => {
                 group.retry_at = fx.now() + self.discovery.backoff;
-                self.discovery.invalidate(call.to);
+                self.discovery.forget_coordinator();
                 if let Phase::Syncing(_) = group.phase {
                     group.phase = Phase::Joining;
                 }

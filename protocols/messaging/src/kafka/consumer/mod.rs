@@ -8,6 +8,7 @@
 mod assignor;
 mod fetcher;
 mod membership;
+mod shutdown;
 
 use std::collections::VecDeque;
 
@@ -16,6 +17,7 @@ pub use fetcher::Polled;
 pub use membership::GroupMember;
 
 use rehearsal_sim::sorted::SortedMap;
+use rehearsal_sim::time::LocalTime;
 
 use super::api::Request;
 use super::config::ConsumerConfig;
@@ -34,6 +36,8 @@ pub struct Consumer {
     network: Network,
     discovery: Discovery,
     group: membership::Membership,
+    /// The deadline of a graceful close that has begun.
+    closing: Option<LocalTime>,
     assignor: Option<Assignor>,
     user_data: Vec<u64>,
     cursors: SortedMap<TopicPartition, fetcher::Cursor>,
@@ -54,7 +58,7 @@ pub enum ConsumerEvent {
     Lost(Vec<TopicPartition>),
     /// These offsets are committed.
     Committed(Offsets),
-    /// A commit was rejected because its generation is over.
+    /// A commit failed because its generation is over or has not begun.
     CommitFailed,
 }
 
@@ -62,14 +66,11 @@ impl Consumer {
     /// Starts a consumer. `client` must differ from that of every other client of this process.
     pub fn new(client: u32, config: ConsumerConfig, fx: &mut Fx<'_>) -> Self {
         let mut consumer = Consumer {
-            network: Network::new(client),
-            discovery: Discovery::new(
-                config.retry_backoff_ms,
-                config.metadata_max_age_ms,
-                config.request_timeout_ms,
-            ),
+            network: Network::new(client, config.connections()),
+            discovery: Discovery::new(config.connections()),
             config,
             group: Default::default(),
+            closing: None,
             assignor: None,
             user_data: Vec::new(),
             cursors: SortedMap::new(),
@@ -113,7 +114,6 @@ impl Consumer {
     pub fn poll(&mut self, fx: &mut Fx<'_>) -> Vec<Polled> {
         self.poll_group(fx);
         let records = self.take_records();
-        self.group.busy_since = (!records.is_empty()).then_some(fx.now());
         self.send_fetches(fx);
         self.run(fx);
         records
@@ -150,8 +150,8 @@ impl Consumer {
         let Some(completed) = self.network.receive(input, fx) else { return };
         for (call, response) in completed {
             match &*call.request {
-                Request::Metadata => self.discovery.on_response(call.to, &response, fx),
-                Request::Fetch(fetch) => self.on_fetched(&call, fetch, &response, fx),
+                Request::Metadata => self.discovery.on_response(&response, fx),
+                Request::Fetch(fetch) => self.on_fetched(fetch, &response, fx),
                 _ => self.on_coordinator_response(&call, &response, fx),
             }
         }
@@ -159,6 +159,7 @@ impl Consumer {
     }
 
     fn run(&mut self, fx: &mut Fx<'_>) {
+        self.continue_close(fx);
         self.contact_coordinator(fx);
         self.discovery.refresh(&mut self.network, fx);
     }

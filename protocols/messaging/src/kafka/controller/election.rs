@@ -3,7 +3,7 @@
 use rehearsal_sim::protocol::NodeId;
 
 use crate::kafka::api::IsrProposal;
-use crate::kafka::metadata::{Metadata, PartitionState, Registration};
+use crate::kafka::metadata::{Metadata, Move, PartitionState, Registration};
 use crate::kafka::{Config, Fx, TopicPartition};
 
 impl Metadata {
@@ -13,17 +13,43 @@ impl Metadata {
         self.change_all(config, |state| state.isr.retain(|member| *member != broker));
     }
 
-    /// Readmits a fenced broker. A new epoch means that it crashed.
+    /// Starts a controlled shutdown: moves the broker's leaderships, and removes it from every ISR.
+    pub(super) fn drain(&mut self, broker: NodeId, config: &Config) {
+        self.brokers[broker.index()].shutdown = Some(self.version + 1);
+        self.change_all(config, |state| state.isr.retain(|member| *member != broker));
+    }
+
+    /// Adds the replicas of `target`. The others are removed once all of `target` is in sync.
+    pub(super) fn reassign(
+        &mut self,
+        partition: TopicPartition,
+        target: &[NodeId],
+        throttle: Option<u64>,
+        config: &Config,
+    ) {
+        self.change(partition, config, &|state| {
+            let (adding, removing) =
+                (without(target, &state.replicas), without(&state.replicas, target));
+            state.replicas = [target, &removing].concat();
+            let is_reordering = adding.is_empty() && removing.is_empty() && state.moving.is_none();
+            state.moving = (!is_reordering).then(|| Box::new(Move { adding, removing, throttle }));
+        });
+    }
+
+    /// Readmits a fenced broker. A new epoch means that it crashed, unless it reports that the
+    /// registered process shut down cleanly.
     pub(super) fn unfence(
         &mut self,
         broker: NodeId,
         epoch: u64,
         may_have_lost_writes: bool,
+        was_clean: bool,
         config: &Config,
     ) {
-        let has_crashed = self.brokers[broker.index()].epoch != epoch;
+        let previous = self.brokers[broker.index()].epoch;
+        let has_crashed = previous != epoch && !(was_clean && previous + 1 == epoch);
         self.brokers[broker.index()] =
-            Registration { epoch, is_fenced: false, may_have_lost_writes };
+            Registration { epoch, is_fenced: false, shutdown: None, may_have_lost_writes };
         self.change_all(config, |state| {
             if has_crashed {
                 state.elr.retain(|member| *member != broker);
@@ -80,15 +106,19 @@ impl Metadata {
         let old = &self.partitions[&partition];
         let mut new = old.clone();
         edit(&mut new);
+        finish_move(&mut new);
+        let min_isr = new.min_isr(&policy);
         if config.broker.eligible_leader_replicas_enable {
             // The high watermark stops below the minimum ISR, so those who leave then miss nothing.
             new.elr.extend(&old.isr);
-            new.elr.retain(|member| new.isr.len() < policy.min_isr && !new.isr.contains(member));
+            new.elr.retain(|member| new.isr.len() < min_isr && !new.isr.contains(member));
+            new.elr.retain(|member| new.replicas.contains(member));
         } else if new.isr.is_empty() {
             new.isr.clone_from(&old.isr);
         }
         new.leader = elect(&new, &self.brokers, policy.unclean_election);
-        new.leader_epoch += u64::from(new.leader != old.leader);
+        let has_shrunk = old.replicas.iter().any(|broker| !new.replicas.contains(broker));
+        new.leader_epoch += u64::from(new.leader != old.leader || has_shrunk);
         if let Some(leader) = new.leader {
             new.last_leader = Some(leader);
             if !new.isr.contains(&leader) {
@@ -101,13 +131,28 @@ impl Metadata {
                     new.elr.clear();
                 }
                 new.isr = vec![leader];
-                new.elr.retain(|member| *member != leader && policy.min_isr > 1);
+                new.elr.retain(|member| *member != leader && min_isr > 1);
             }
         }
         if new != *old {
             new.partition_epoch = old.partition_epoch + 1;
             *self.partitions.get_mut(&partition).expect("it was read above") = new;
         }
+    }
+}
+
+fn without(brokers: &[NodeId], excluded: &[NodeId]) -> Vec<NodeId> {
+    brokers.iter().filter(|broker| !excluded.contains(broker)).copied().collect()
+}
+
+/// Removes the old replicas if all that stay are in sync.
+fn finish_move(state: &mut PartitionState) {
+    let Some(moving) = &state.moving else { return };
+    let target = without(&state.replicas, &moving.removing);
+    if target.iter().all(|broker| state.isr.contains(broker)) {
+        state.isr.retain(|broker| target.contains(broker));
+        state.last_leader.take_if(|broker| !target.contains(broker));
+        (state.replicas, state.moving) = (target, None);
     }
 }
 
@@ -118,6 +163,6 @@ fn elect(state: &PartitionState, brokers: &[Registration], allow_unclean: bool) 
     clean
         .chain(state.last_leader.iter().filter(|_| safe.is_empty()))
         .chain(state.replicas.iter().filter(|_| allow_unclean))
-        .find(|broker| !brokers[broker.index()].is_fenced)
+        .find(|broker| brokers[broker.index()].is_active())
         .copied()
 }

@@ -1,7 +1,9 @@
 //! The controller quorum. The Raft leader is the active controller: it tracks broker sessions, edits
 //! a draft of the metadata, and reveals each version only after Raft has committed it.
 
+mod active;
 mod election;
+mod peers;
 mod store;
 
 use std::sync::Arc;
@@ -10,23 +12,26 @@ use rehearsal_protocols_common::disk::DAMAGED;
 use rehearsal_protocols_common::session::Session;
 use rehearsal_protocols_consensus::raft;
 use rehearsal_sim::effects::Effects;
-use rehearsal_sim::protocol::{Boot, Input, NodeId, Protocol, Reach, Standing, Survivor};
-use rehearsal_sim::time::{LocalTime, Span};
+use rehearsal_sim::protocol::{Boot, Input, Protocol, Reach, Standing, Survivor};
+use rehearsal_sim::time::Span;
 use rehearsal_sim::view::View;
 
 pub(super) use store::MetadataStore;
 
-use super::api::{Error, Request, Response};
+use super::api::{Error, Response};
 use super::event::{Observed, observe};
 use super::message::{Frame, RaftMessage, Stored};
 use super::metadata::Metadata;
-use super::network::{Alarm, Header};
+use super::network::Alarm;
 use super::{DiskRecord, Fx, Kafka, Message, Role, Timer};
+use active::{Active, report};
 
 type Raft = raft::Raft<MetadataStore>;
 
 /// The node status of the active controller.
 pub(super) const ACTIVE: &str = "active-controller";
+
+const STOPPED: &str = "the controller shut down";
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Controller {
@@ -36,17 +41,8 @@ pub(super) struct Controller {
     serial: u64,
     is_proposing: bool,
     active: Option<Active>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-struct Active {
-    committed: Arc<Metadata>,
-    draft: Metadata,
-    /// Each broker's last heartbeat. A new active controller grants everyone a full session.
-    heartbeats: Vec<LocalTime>,
-    rebalanced: LocalTime,
-    /// Requests that wait, until a deadline, for a version above the given one.
-    waiting: Vec<(Header, u64, LocalTime)>,
+    peers: peers::Peers,
+    is_stopping: bool,
 }
 
 fn with_raft<R>(fx: &mut Fx<'_>, code: impl FnOnce(&mut Effects<'_, Raft>) -> R) -> R {
@@ -71,7 +67,29 @@ impl Controller {
         if fx.incarnation() == 0 && fx.all(Role::Controller).next() == Some(fx.me()) {
             fx.arm(Timer::Raft(raft::Timer::Election), Span::millis(1));
         }
-        Controller { raft, alarm: Alarm::default(), serial: 0, is_proposing: false, active: None }
+        Controller {
+            raft,
+            alarm: Alarm::default(),
+            serial: 0,
+            is_proposing: false,
+            active: None,
+            peers: Default::default(),
+            is_stopping: false,
+        }
+    }
+
+    /// The leader resigns in favour of the follower that responded last. Others exit at once.
+    pub(super) fn stop(&mut self, fx: &mut Fx<'_>) {
+        let is_leader = self.raft.standing().rank == "leader";
+        let Some(to) = self.peers.latest.filter(|_| is_leader) else { return fx.exit(STOPPED) };
+        self.is_stopping = true;
+        let body = RaftMessage::TransferLeadership { step: 0, to };
+        self.step_raft(Input::Message { from: fx.me(), body }, fx);
+    }
+
+    /// Whether it leads the quorum or has heard from another controller.
+    pub(super) fn is_healthy(&self) -> bool {
+        self.raft.is_healthy() && (self.active.is_some() || self.peers.latest.is_some())
     }
 
     pub(super) fn step(&mut self, input: Input<Kafka>, fx: &mut Fx<'_>) {
@@ -83,7 +101,14 @@ impl Controller {
                 {
                     self.on_committed(serial, reply, fx);
                 }
-                (Frame::Raft(body), _) => self.step_raft(Input::Message { from, body }, fx),
+                // The transfer of the leadership failed.
+                (Frame::Raft(RaftMessage::AdminDone { .. }), _) => return fx.exit(STOPPED),
+                (Frame::Raft(body), _) => {
+                    if from != fx.me() {
+                        self.peers.heard(from);
+                    }
+                    self.step_raft(Input::Message { from, body }, fx);
+                }
                 (Frame::Request(header, request), Some(active)) => {
                     active.handle(header, &request, fx);
                 }
@@ -92,7 +117,10 @@ impl Controller {
                 }
                 _ => {}
             },
-            Input::Timer(Timer::Raft(timer)) => self.step_raft(Input::Timer(timer), fx),
+            Input::Timer(Timer::Raft(timer)) => {
+                self.peers.ask_all(fx);
+                self.step_raft(Input::Timer(timer), fx);
+            }
             Input::Timer(_) => self.alarm.fired(),
             Input::WriteFailed { lost } => self.step_raft(Input::WriteFailed { lost }, fx),
             Input::Call { .. } | Input::Refused { .. } => {}
@@ -101,6 +129,9 @@ impl Controller {
             self.is_proposing = false;
             for (header, ..) in self.active.take().into_iter().flat_map(|active| active.waiting) {
                 header.respond(Response::Failed(Error::NotController), fx);
+            }
+            if self.is_stopping {
+                fx.exit(STOPPED);
             }
         } else if let Some(active) = &mut self.active {
             active.check_deadlines(&mut self.alarm, fx);
@@ -132,13 +163,7 @@ impl Controller {
             return;
         }
         self.is_proposing = false;
-        let active = self.active.get_or_insert_with(|| Active {
-            committed: metadata.clone(),
-            draft: (*metadata).clone(),
-            heartbeats: vec![fx.now(); metadata.brokers.len()],
-            rebalanced: fx.now(),
-            waiting: Vec::new(),
-        });
+        let active = self.active.get_or_insert_with(|| Active::new(&metadata, fx.now()));
         report(&active.committed, &metadata, fx);
         observe(Observed::MetadataCommitted(metadata.clone()), fx);
         active.committed = metadata;
@@ -157,7 +182,7 @@ impl Controller {
         let metadata = &self.active.as_ref()?.committed;
         let (id, _) = metadata.partitions.iter().find(|(id, state)| {
             let up = state.replicas.iter().filter(|broker| (reach.up)(**broker)).count();
-            up < metadata.policy(id.topic, reach.config).min_isr
+            up < state.min_isr(&metadata.policy(id.topic, reach.config))
                 || (state.leader.is_none() && up < state.replicas.len())
         })?;
         Some(format!("{} needs a replica that is down", reach.config.partition_name(id)))
@@ -169,87 +194,5 @@ impl Controller {
         if let Some(active) = &self.active {
             view.field("metadata_version", active.committed.version);
         }
-    }
-}
-
-impl Active {
-    fn handle(&mut self, header: Header, request: &Request, fx: &Fx<'_>) {
-        let broker = header.socket.node;
-        let known_version = match *request {
-            Request::BrokerHeartbeat { epoch, may_have_lost_writes } => {
-                // A restarted broker cannot register until its previous session has expired.
-                let registered = self.draft.brokers[broker.index()];
-                if registered.is_fenced && epoch >= registered.epoch {
-                    self.draft.unfence(broker, epoch, may_have_lost_writes, fx.config());
-                }
-                if epoch == self.draft.brokers[broker.index()].epoch {
-                    self.heartbeats[broker.index()] = fx.now();
-                }
-                0
-            }
-            Request::AlterPartition(ref proposals) => {
-                for (partition, proposal) in proposals {
-                    self.draft.alter(*partition, proposal, fx);
-                }
-                if self.draft == *self.committed { 0 } else { self.committed.version }
-            }
-            Request::FetchMetadata { known_version } => known_version,
-            _ => unreachable!("not a request for a controller"),
-        };
-        let timeout = fx.config().broker.controller_quorum_request_timeout_ms.span();
-        self.waiting.push((header, known_version, fx.now() + Span(timeout.0 / 2)));
-    }
-
-    fn check_deadlines(&mut self, alarm: &mut Alarm, fx: &mut Fx<'_>) {
-        let config = fx.config();
-        let session = config.broker.broker_session_timeout_ms.span();
-        for (broker, heartbeat) in (0..).map(NodeId).zip(&self.heartbeats) {
-            if !self.draft.brokers[broker.index()].is_fenced
-                && alarm.is_due(*heartbeat + session, fx)
-            {
-                self.draft.fence(broker, config);
-            }
-        }
-        let period = Span::secs(config.broker.leader_imbalance_check_interval_seconds.into());
-        if config.broker.auto_leader_rebalance_enable
-            && alarm.every(period, &mut self.rebalanced, fx)
-        {
-            self.draft.elect_preferred(config);
-        }
-        for (id, topic) in config.topics() {
-            if let Some(grow) = &topic.grow
-                && alarm.is_due(LocalTime(grow.at.0), fx)
-            {
-                self.draft.grow(id, grow.partitions, config);
-            }
-        }
-        self.waiting.retain(|(header, known_version, deadline)| {
-            let is_ready = self.committed.version > *known_version || alarm.is_due(*deadline, fx);
-            if is_ready {
-                header.respond(Response::Cluster(self.committed.clone()), fx);
-            }
-            !is_ready
-        });
-    }
-}
-
-/// Updates the metrics and plots. Of internal topics, only unclean elections count.
-fn report(old: &Metadata, new: &Metadata, fx: &mut Fx<'_>) {
-    for (partition, state) in new.partitions.iter() {
-        let before = old.partitions.get(&partition).unwrap_or(state);
-        fx.count("unclean_elections", (state.unclean_epoch != before.unclean_epoch).into());
-        if partition.is_internal() {
-            continue;
-        }
-        let is_elected = state.leader.is_some() && state.leader_epoch != before.leader_epoch;
-        fx.count("leader_elections", is_elected.into());
-        fx.count(
-            "elr_elections",
-            state.leader.is_some_and(|id| before.isr.is_empty() && before.elr.contains(&id)).into(),
-        );
-        fx.count("isr_shrinks", (state.isr.len() < before.isr.len()).into());
-        fx.count("isr_expands", (state.isr.len() > before.isr.len()).into());
-        let size = state.leader.map_or(0, |_| state.isr.len() as u64);
-        fx.min_level_of(&fx.config().partition_name(partition).into(), "ISR size (replicas)", size);
     }
 }

@@ -1,6 +1,7 @@
 //! The producer client.
 
 mod accumulator;
+mod buffer;
 mod partitioner;
 mod sender;
 mod transaction;
@@ -14,7 +15,6 @@ use rehearsal_sim::time::LocalTime;
 use super::api::Request;
 use super::config::{Acks, ProducerConfig};
 use super::discovery::Discovery;
-use super::limits::Limit;
 use super::network::Network;
 use super::partition_map::{ByLeader, PartitionMap};
 use super::{ClientInput, Fx, ProducerId, Record, TopicId, TopicPartition};
@@ -32,8 +32,14 @@ pub struct Producer {
     discovery: Discovery,
     id: Option<ProducerId>,
     transaction: Option<Transaction>,
-    /// Records that wait for the first metadata.
-    unrouted: Vec<(TopicId, Option<u16>, Record)>,
+    /// The sends that wait for the first metadata or for memory, in order.
+    blocked: VecDeque<buffer::Send>,
+    /// When the first of them began to wait.
+    blocked_since: LocalTime,
+    /// The number of batches, each of which holds a part of `buffer.memory`.
+    batches: u64,
+    /// Rotates the partitions of requests that reach `max.request.size`.
+    drained: usize,
     sticky: SortedMap<TopicId, partitioner::Sticky>,
     partitions: PartitionMap<accumulator::Accumulator>,
     /// The partitions that have batches, by their leader in the current metadata.
@@ -61,7 +67,7 @@ pub enum ProducerEvent {
         /// Its records.
         records: Arc<[Record]>,
     },
-    /// The producer gave up on a batch, which may nevertheless be in the log.
+    /// The producer gave up on a batch, which may nevertheless be in the log, or on a blocked send.
     Failed {
         /// Its partition.
         partition: TopicPartition,
@@ -89,16 +95,15 @@ impl Producer {
         }
         let picks_id = config.is_idempotent() && transactional_id.is_none();
         let mut producer = Producer {
-            network: Network::new(client),
-            discovery: Discovery::new(
-                config.retry_backoff_ms,
-                config.metadata_max_age_ms,
-                config.request_timeout_ms,
-            ),
+            network: Network::new(client, config.connections()),
+            discovery: Discovery::new(config.connections()),
             config,
             id: picks_id.then(|| ProducerId { id: fx.pick(u64::MAX), epoch: 0 }),
             transaction: transactional_id.map(Transaction::new),
-            unrouted: Vec::new(),
+            blocked: VecDeque::new(),
+            blocked_since: fx.now(),
+            batches: 0,
+            drained: 0,
             sticky: SortedMap::new(),
             partitions: PartitionMap::default(),
             queued: ByLeader::default(),
@@ -129,7 +134,7 @@ impl Producer {
         producer
     }
 
-    /// Sends a record, or returns `false` if `buffer.memory` is full.
+    /// Sends a record, as [`Producer::send_all`] does.
     pub fn send(
         &mut self,
         topic: TopicId,
@@ -140,7 +145,9 @@ impl Producer {
         self.send_all(topic, partition, [record].into_iter(), fx)
     }
 
-    /// Sends all of the records, or none if they do not fit into `buffer.memory`.
+    /// Sends the records, or returns `false` if they exceed `max.request.size` or `buffer.memory`.
+    ///
+    /// Where Java's `send` would block, the records wait in order, each for up to `max.block.ms`.
     pub fn send_all(
         &mut self,
         topic: TopicId,
@@ -148,48 +155,20 @@ impl Producer {
         records: impl ExactSizeIterator<Item = Record>,
         fx: &mut Fx<'_>,
     ) -> bool {
-        let buffered = self.buffered + records.len() as u64;
-        let is_full = buffered * fx.config().record_size > self.config.buffer_memory;
-        Limit::FullBuffer.record_if(is_full, fx);
-        Limit::RecordSize.record_if(fx.config().has_oversized_records(), fx);
-        if is_full {
+        let count = records.len() as u64;
+        if self.config.exceeded_limit(fx.config().record_size).is_some() {
+            fx.count("records_too_large", count);
             return false;
         }
-        self.buffered = buffered;
-        self.route(topic, partition, records, fx);
+        self.buffered += count;
+        records.for_each(|record| self.enqueue(buffer::Send { topic, partition, record }, fx));
         self.run(fx);
         true
     }
 
-    fn route(
-        &mut self,
-        topic: TopicId,
-        partition: Option<u16>,
-        records: impl IntoIterator<Item = Record>,
-        fx: &mut Fx<'_>,
-    ) {
-        let (metadata, config) = (&self.discovery.metadata, &self.config);
-        let count = metadata.partition_count(topic);
-        if count == 0 {
-            return self
-                .unrouted
-                .extend(records.into_iter().map(|record| (topic, partition, record)));
-        }
-        for record in records {
-            let number = match (partition, record.key) {
-                (Some(number), _) => number,
-                (_, Some(key)) if !config.partitioner_ignore_keys => {
-                    config.partitioner.partition(key, count)
-                }
-                _ => self.sticky.entry(topic).or_default().next(topic, metadata, config, fx),
-            };
-            let id = TopicPartition::new(topic, number);
-            let queue = self.partitions.get_or_insert_with(id, Default::default);
-            if queue.oldest().is_none() {
-                self.queued.insert(metadata.leader(id), id);
-            }
-            queue.push(record, config, fx);
-        }
+    /// Whether a send waits for metadata or memory, which would block the application's thread.
+    pub fn is_blocked(&self) -> bool {
+        !self.blocked.is_empty()
     }
 
     /// Ends the linger of all batches.
@@ -231,20 +210,12 @@ impl Producer {
     /// Handles an input if it concerns this client.
     pub fn step(&mut self, input: &ClientInput, fx: &mut Fx<'_>) {
         let Some(completed) = self.network.receive(input, fx) else { return };
-        if let Some(broker) =
-            input.disconnected().filter(|peer| fx.role_of(*peer) == super::Role::Broker)
-        {
-            self.discovery.invalidate(broker);
-        }
         for (call, response) in completed {
             match &*call.request {
                 Request::Metadata => {
-                    self.discovery.on_response(call.to, &response, fx);
+                    self.discovery.on_response(&response, fx);
                     for id in std::mem::take(&mut self.queued).iter() {
                         self.queued.insert(self.discovery.metadata.leader(id), id);
-                    }
-                    for (topic, partition, record) in std::mem::take(&mut self.unrouted) {
-                        self.route(topic, partition, [record], fx);
                     }
                 }
                 Request::Produce { batches, .. } => self.on_produced(&call, batches, &response, fx),
@@ -257,8 +228,16 @@ impl Producer {
     fn run(&mut self, fx: &mut Fx<'_>) {
         if !self.is_closed {
             self.expire_batches(fx);
-            self.advance_transaction(fx);
-            self.send_batches(fx);
+            loop {
+                self.unblock(fx);
+                self.advance_transaction(fx);
+                // A write with `acks = 0` frees its memory at once.
+                let batches = self.batches;
+                self.send_batches(fx);
+                if self.batches == batches || !self.is_blocked() {
+                    break;
+                }
+            }
             self.discovery.refresh(&mut self.network, fx);
         }
     }

@@ -22,7 +22,12 @@ impl Producer {
             while !(self.queued.of(Some(broker)).is_empty() && self.queued.of(None).is_empty())
                 && self.network.load(broker) < limit
                 && self.collect_ready(broker, &mut ready, fx)
+                && match self.config.acks {
+                    Acks::None => self.network.is_writable(broker, self.config.send_buffer(), fx),
+                    _ => self.network.is_ready(broker, fx),
+                }
             {
+                self.limit_size(&mut ready, fx.config().record_size);
                 self.produce(broker, &ready, fx);
             }
         }
@@ -49,11 +54,32 @@ impl Producer {
                 && queue.sealed.get(index).is_none_or(|batch| alarm.is_due(batch.retry_at, fx))
             {
                 is_due |= index < queue.sealed.len()
+                    || !self.blocked.is_empty()
                     || alarm.is_due(queue.opened + self.config.linger_ms.span(), fx);
                 ready.push((*partition, index));
             }
         }
         is_due
+    }
+
+    /// Keeps the batches that fit into `max.request.size`, but at least one.
+    fn limit_size(&mut self, ready: &mut PerPartition<usize>, record_size: u64) {
+        let bytes = |&(partition, index): &(TopicPartition, usize)| {
+            let queue = &self.partitions[&partition];
+            let count = queue.sealed.get(index).map_or(queue.open.len(), |it| it.records.len());
+            BATCH_HEADER + count as u64 * record_size
+        };
+        let (limit, count) = (self.config.max_request_bytes(), ready.len());
+        if ready.iter().map(bytes).sum::<u64>() > limit {
+            ready.rotate_left(self.drained % count);
+            let mut total = 0;
+            let fitting = ready.iter().take_while(|batch| {
+                total += bytes(batch);
+                total <= limit
+            });
+            ready.truncate(fitting.count().max(1));
+            self.drained += ready.len();
+        }
     }
 
     fn produce(&mut self, broker: NodeId, ready: &PerPartition<usize>, fx: &mut Fx<'_>) {
@@ -112,10 +138,7 @@ impl Producer {
             };
             match response.produced(position) {
                 Ok(offset) => self.complete(partition, index, Ok(Some(offset))),
-                Err(error) => {
-                    self.discovery.invalidate(call.to);
-                    self.retry(partition, index, error, fx);
-                }
+                Err(error) => self.retry(partition, index, error, fx),
             }
         }
     }
@@ -126,6 +149,20 @@ impl Producer {
         // If no earlier batch can fill the gap, it expired or the broker lost it.
         let has_gap = batch.in_flight.take().is_some_and(|sent| sent.was_oldest)
             && error == Error::OutOfOrderSequence;
+        match error {
+            // Java splits the batch by `batch.size`, which yields the same batch (KAFKA-8350).
+            Error::MessageTooLarge if batch.records.len() > 1 => {
+                batch.retry_at = fx.now() + MIN_WAIT;
+                return;
+            }
+            Error::MessageTooLarge | Error::RecordListTooLarge => {
+                fx.count("records_too_large", batch.records.len() as u64);
+                return self.complete(partition, index, Err(error));
+            }
+            // The batch only waited for a connection.
+            Error::NotConnected | Error::BrokerNotAvailable => return,
+            _ => self.discovery.expire(),
+        }
         let is_refused =
             matches!(error, Error::NotEnoughReplicas | Error::NotEnoughReplicasAfterAppend);
         fx.count("not_enough_replicas", is_refused.into());
@@ -147,7 +184,7 @@ impl Producer {
 
     /// Fails the batches that are older than `delivery.timeout.ms`.
     pub(super) fn expire_batches(&mut self, fx: &mut Fx<'_>) {
-        let timeout = self.config.delivery_timeout_ms.span();
+        let timeout = self.config.delivery_timeout();
         if self.network.alarm.covers(self.oldest + timeout, fx) {
             return;
         }
@@ -179,14 +216,13 @@ impl Producer {
         if self.partitions[&partition].oldest().is_none() {
             self.queued.remove(self.discovery.metadata.leader(partition), partition);
         }
-        self.buffered -= records.len() as u64;
-        if let Some(transaction) = &mut self.transaction {
-            transaction.has_failed_batch |= result.is_err();
-        }
-        self.events.push_back(match result {
+        self.batches -= 1;
+        let count = records.len();
+        let event = match result {
             Ok(offset) => ProducerEvent::Acked { partition, offset, records },
             Err(_) => ProducerEvent::Failed { partition, records },
-        });
+        };
+        self.report(event, count);
     }
 
     fn queue(&mut self, partition: TopicPartition) -> &mut Accumulator {

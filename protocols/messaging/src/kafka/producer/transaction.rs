@@ -27,6 +27,7 @@ pub(super) struct Transaction {
     offsets: VecDeque<(GroupMember, Offsets)>,
     /// Whether the application asked to commit or to abort.
     ending: Option<bool>,
+    has_sent_commit: bool,
     retry_at: LocalTime,
 }
 
@@ -66,6 +67,11 @@ impl Producer {
         self.flush(fx);
     }
 
+    /// Whether a request to commit the current transaction may have reached a coordinator.
+    pub(in crate::kafka) fn may_have_committed(&self) -> bool {
+        self.transaction.as_ref().is_some_and(|transaction| transaction.has_sent_commit)
+    }
+
     pub(super) fn current(&mut self) -> &mut Transaction {
         self.transaction.as_mut().expect("the producer has no transactional ID")
     }
@@ -82,7 +88,7 @@ impl Producer {
             }
             _ => self.discovery.coordinator(TRANSACTIONS, id),
         };
-        if let Some(to) = coordinator {
+        if let Some(to) = coordinator.filter(|to| self.network.is_ready(*to, fx)) {
             self.network.send(
                 to,
                 Lane::Coordinator,
@@ -115,6 +121,7 @@ impl Producer {
         } else if transaction.ending.is_none() || self.buffered > 0 {
             None
         } else if transaction.is_started {
+            transaction.has_sent_commit |= transaction.commits();
             Some(Request::EndTxn { id, producer, commit: transaction.commits() })
         } else {
             self.events.push_back(transaction.finish());
@@ -144,7 +151,7 @@ impl Producer {
             }
             (_, Response::Failed(_)) => {
                 transaction.retry_at = fx.now() + self.discovery.backoff;
-                self.discovery.invalidate(call.to);
+                self.discovery.forget_coordinator();
             }
             (Request::InitProducerId { .. }, Response::ProducerEpoch(id)) => {
                 transaction.needs_epoch = false;
