@@ -1,5 +1,7 @@
 //! The Kafka clients of one process.
 
+use std::collections::VecDeque;
+
 use rehearsal_protocols_messaging::kafka::{
     self, ClientInput, Consumer, ConsumerConfig, Kafka, Offsets, Polled, Producer, ProducerEvent,
     ProducerId, TopicId, TopicPartition,
@@ -61,18 +63,6 @@ impl Clients {
                 update(producer, status);
             }
             self.consumers.values_mut().for_each(|consumer| consumer.step(input, fx));
-        });
-    }
-
-    pub(super) fn close_all(&mut self, fx: &mut Fx<'_>) {
-        self.written.clear();
-        with_kafka(fx, |fx| {
-            std::mem::take(&mut self.producers)
-                .into_values()
-                .for_each(|(mut producer, _)| producer.close(fx));
-            std::mem::take(&mut self.consumers)
-                .into_values()
-                .for_each(|mut consumer| consumer.close(fx));
         });
     }
 
@@ -193,16 +183,18 @@ impl Clients {
         })
     }
 
-    /// Looks up high watermarks. Call it with the same `request` until it returns them.
-    pub(super) fn end_offsets(
+    /// Looks up log start offsets or high watermarks. Call it with the same `request` until it
+    /// returns them.
+    pub(super) fn list_offsets(
         &mut self,
+        which: kafka::OffsetReset,
         request: &mut Option<Reader>,
         partitions: &[TopicPartition],
         fx: &mut Fx<'_>,
     ) -> Option<Offsets> {
         let reader = *request.get_or_insert_with(|| {
             let mut config = fx.config().job_consumer();
-            config.auto_offset_reset = kafka::OffsetReset::Latest;
+            config.auto_offset_reset = which;
             config.isolation_level = kafka::IsolationLevel::ReadUncommitted;
             self.open_reader(config, fx, |consumer, fx| {
                 consumer.assign(partitions, fx);
@@ -259,6 +251,12 @@ fn update(producer: &mut Producer, status: &mut Status) {
 
 pub(super) fn next_offset(polled: &Polled) -> u64 {
     polled.offset + polled.records().len() as u64
+}
+
+/// Removes up to `count` consecutive records, unless there are none or `count` is 0.
+pub(super) fn take_front(batches: &mut VecDeque<Polled>, count: usize) -> Option<Polled> {
+    let front = batches.front_mut().filter(|_| count > 0)?;
+    if count < front.records().len() { Some(front.take(count)) } else { batches.pop_front() }
 }
 
 /// Passes the input records below the offset `end` through the job's stateless operators.

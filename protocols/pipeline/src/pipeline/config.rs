@@ -13,7 +13,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::accounting::Setup;
-use super::settings::{Delivery, Engine, Settings};
+use super::flink::settings::{Delivery, Mode};
+use super::settings::{Engine, Settings};
 use super::{Fx, Role};
 
 /// The IDs of the topics that the accounting follows. The changelog has the ID 2.
@@ -109,6 +110,9 @@ impl Config {
         if self.engine == Engine::KafkaStreams {
             config.transaction_timeout_ms = self.streams.transaction_timeout;
             config.linger_ms = Millis(100);
+            if self.is_transactional() {
+                config.delivery_timeout_ms = Millis(i32::MAX.unsigned_abs().into());
+            }
         }
         config
     }
@@ -117,10 +121,18 @@ impl Config {
         let mut config = self.consumer.clone();
         config.enable_auto_commit = false;
         config.auto_offset_reset = OffsetReset::Earliest;
-        config.isolation_level = IsolationLevel::ReadCommitted;
+        config.isolation_level = IsolationLevel::ReadUncommitted;
         config.partition_assignment_strategy = Strategy::CooperativeSticky;
         if self.engine == Engine::KafkaStreams {
             let streams = &self.streams;
+            if streams.is_exactly_once() {
+                config.isolation_level = IsolationLevel::ReadCommitted;
+            }
+            if let Some(records) = streams.max_poll_records.filter(|records| *records > 0) {
+                config.max_poll_records = records;
+            } else if config.max_poll_records == ConsumerConfig::default().max_poll_records {
+                config.max_poll_records = 1000;
+            }
             config.session_timeout_ms =
                 streams.session_timeout.unwrap_or(config.session_timeout_ms);
             config.heartbeat_interval_ms =
@@ -147,7 +159,9 @@ impl Config {
             || self.consumer.auto_offset_reset == OffsetReset::Latest
             || self.engine == Engine::Flink && self.flink.delivery == Delivery::None;
         let is_read_committed = self.consumer.isolation_level == IsolationLevel::ReadCommitted;
-        let no_duplicates = self.is_transactional() && is_read_committed;
+        let is_flink = self.engine == Engine::Flink;
+        let recounts = is_flink && self.job.count && self.flink.mode == Mode::AtLeastOnce;
+        let no_duplicates = self.is_transactional() && is_read_committed && !recounts;
         let has_receiver = self.engine == Engine::Spark && self.spark.receiver;
         let repeats_batches = self.engine == Engine::Spark && !has_receiver;
         let coordinator =
@@ -161,7 +175,9 @@ impl Config {
             has_counts: self.job.count,
             is_read_committed,
             partitions: self.broker.num_partitions,
-            buffers_input: has_receiver || self.repartitions(),
+            buffers_input: has_receiver
+                || self.repartitions()
+                || is_flink && self.flink.is_unaligned(),
             volatile_blocks: coordinator.filter(|_| has_receiver && !self.spark.write_ahead_log),
             job_nodes: job_nodes.filter(|_| self.engine != Engine::Flink).collect(),
         }

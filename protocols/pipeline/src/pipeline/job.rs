@@ -75,10 +75,9 @@ impl<T> fmt::Debug for Items<T> {
     }
 }
 
-/// The items that one of `tasks` keyed tasks receives.
-pub(super) fn shuffle(items: &[Item], task: usize, tasks: usize) -> Items {
-    let owner = |item: &Item| task_of(group_of(item.record.key, KEY_GROUPS), KEY_GROUPS, tasks);
-    items.iter().filter(|item| owner(item) == task).copied().collect()
+/// Which of `tasks` keyed tasks receives an item.
+pub(super) fn owner(item: &Item, tasks: usize) -> usize {
+    task_of(group_of(item.record.key, KEY_GROUPS), KEY_GROUPS, tasks)
 }
 
 /// The ID and creation time of each item that a result includes for the first time.
@@ -108,6 +107,12 @@ impl Job {
             items.extend(numbered.map(|(id, record)| Item { id, record: *record, ..input }));
         }
         items
+    }
+
+    /// The items that are processed before one throws an exception.
+    pub(super) fn before_poison<'a>(&self, items: &'a [Item]) -> &'a [Item] {
+        let is_poison = |item: &Item| Some(item.id / MAX_SPLIT) == self.poison;
+        &items[..items.iter().position(is_poison).unwrap_or(items.len())]
     }
 
     pub(super) fn row(&self, record: &Record) -> Row {

@@ -1,4 +1,4 @@
-//! The coordinator's view of which workers are alive.
+//! The Spark driver's view of which executors are alive.
 
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::SortedMap;

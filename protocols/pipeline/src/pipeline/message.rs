@@ -86,12 +86,38 @@ pub(crate) enum Message {
         receiver: u64,
         sequence: u64,
     },
+    /// The subtasks are deployed, but still abort earlier transactions.
+    Initializing {
+        attempt: u64,
+    },
+    /// Cancels a region's attempts below `before`.
+    Cancel {
+        region: usize,
+        before: u64,
+    },
+    Cancelled {
+        region: usize,
+        before: u64,
+    },
+    Triggered {
+        attempt: u64,
+        checkpoint: u64,
+    },
+    /// The job manager sends this to itself when a checkpoint is durable.
+    CheckpointStored {
+        checkpoint: u64,
+    },
+    /// A worker is shutting down.
+    Disconnect {
+        incarnation: u64,
+    },
 }
 kinds!(Message {
     in Kafka(kafka::Message),
     Ping, Pong, Deploy, Running, TaskFailed, TriggerCheckpoint, AcknowledgeCheckpoint,
     CheckpointComplete, Data, Credit, LaunchTask, TaskFinished, FetchShuffle, ShuffleBlock,
-    StartReceiver, AddBlock, BlockStored,
+    StartReceiver, AddBlock, BlockStored, Initializing, Cancel, Cancelled, Triggered,
+    CheckpointStored, Disconnect,
 });
 
 impl protocol::Message for Message {

@@ -23,6 +23,7 @@ mod source;
 mod spark;
 mod streams;
 mod unused;
+mod vary;
 
 use rehearsal_protocols_messaging::kafka::{self, ClientInput, Kafka};
 use rehearsal_sim::assessment::Assessment;
@@ -115,7 +116,14 @@ trait Application {
     fn on_kafka(&mut self, _input: &ClientInput, _fx: &mut Fx<'_>) {}
     fn on_message(&mut self, _from: NodeId, _message: Message, _fx: &mut Fx<'_>) {}
     fn on_timer(&mut self, _timer: Timer, _fx: &mut Fx<'_>) {}
-    fn on_disconnect(&mut self, _peer: NodeId) {}
+    /// The connection to `peer` broke, or could not be established.
+    fn on_disconnect(&mut self, _peer: NodeId, _fx: &mut Fx<'_>) {}
+    fn on_write_failed(&mut self, fx: &mut Fx<'_>) {
+        fx.exit("a checkpoint write failed");
+    }
+    fn stop(&mut self, fx: &mut Fx<'_>) {
+        fx.exit("SIGTERM");
+    }
     fn advance(&mut self, fx: &mut Fx<'_>);
 }
 
@@ -175,7 +183,8 @@ impl Protocol for Pipeline {
             Uses::default()
                 .on(Feature::Disk, &[Role::Broker, Role::Controller, Role::Coordinator])
                 .on(Feature::WallClock, &[Role::Broker, Role::Producer, Role::Consumer])
-                .leader(&["leader"]),
+                .leader(&["leader"])
+                .linux_tcp(),
         )
     }
 
@@ -188,7 +197,7 @@ impl Protocol for Pipeline {
         match (boot.role, fx.config().engine) {
             (Role::Producer, _) => Pipeline::Source(Box::new(source::Source::boot(fx))),
             (Role::Consumer, _) => Pipeline::Sink(sink::Sink::boot(fx)),
-            (Role::Worker, Engine::Flink) => Pipeline::TaskManager(Default::default()),
+            (Role::Worker, Engine::Flink) => Pipeline::TaskManager(flink::TaskManager::boot(fx)),
             (Role::Worker, Engine::KafkaStreams) => Pipeline::Streams(streams::Instance::boot(fx)),
             (Role::Worker, Engine::Spark) => Pipeline::Executor(Default::default()),
             (_, Engine::Flink) => Pipeline::JobManager(flink::JobManager::boot(stored, fx)),
@@ -207,7 +216,8 @@ impl Protocol for Pipeline {
                 self.step_kafka(Input::Refused { to, kind, quote }, fx);
             }
             (Input::WriteFailed { lost }, None) => self.step_kafka(Input::WriteFailed { lost }, fx),
-            (Input::WriteFailed { .. }, _) => return fx.exit("a checkpoint write failed"),
+            (Input::WriteFailed { .. }, Some(node)) => node.on_write_failed(fx),
+            (Input::Refused { to, .. }, Some(node)) => node.on_disconnect(to, fx),
             (Input::Message { from, body }, Some(node)) => node.on_message(from, body, fx),
             (Input::Timer(timer), Some(node)) => {
                 if timer == Timer::JobTick {
@@ -229,11 +239,42 @@ impl Protocol for Pipeline {
             self.application().zip(ClientInput::from_connection(peer, event))
         {
             node.on_kafka(&input, fx);
-            if matches!(event, ConnectionEvent::Reset | ConnectionEvent::Refused) {
-                node.on_disconnect(peer);
+            if matches!(
+                event,
+                ConnectionEvent::Reset
+                    | ConnectionEvent::Refused
+                    | ConnectionEvent::ConnectTimeout
+                    | ConnectionEvent::TimedOut
+            ) {
+                node.on_disconnect(peer, fx);
             }
             node.advance(fx);
         }
+    }
+
+    fn stop(&mut self, fx: &mut Fx<'_>) {
+        if let Pipeline::Kafka(node) = self {
+            with_kafka(fx, |fx| node.stop(fx));
+        } else if let Some(node) = self.application() {
+            node.stop(fx);
+        } else {
+            fx.exit("SIGTERM");
+        }
+    }
+
+    fn is_healthy(&self) -> bool {
+        match self {
+            Pipeline::Kafka(node) => node.is_healthy(),
+            Pipeline::JobManager(node) => node.status() == "running",
+            Pipeline::TaskManager(node) => node.is_healthy(),
+            Pipeline::Streams(node) => node.is_healthy(),
+            _ => true,
+        }
+    }
+
+    fn page_cache(&self) -> Vec<Stored> {
+        let Pipeline::Kafka(node) = self else { return Vec::new() };
+        node.page_cache().into_iter().map(Stored::Kafka).collect()
     }
 
     fn standing(&self) -> Standing {
@@ -242,7 +283,8 @@ impl Protocol for Pipeline {
             Pipeline::JobManager(node) => node.status(),
             Pipeline::TaskManager(node) => node.status(),
             Pipeline::Streams(node) => node.status(),
-            Pipeline::Driver(_) | Pipeline::Executor(_) => "running",
+            Pipeline::Driver(node) => node.status(),
+            Pipeline::Executor(_) => "running",
             _ => "",
         };
         Standing { rank, epoch: 0 }

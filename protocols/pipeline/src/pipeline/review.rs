@@ -1,4 +1,4 @@
-//! Validation of the settings, and their randomization for swarm runs.
+//! Validation of the settings.
 
 use rehearsal_protocols_common::limits;
 use rehearsal_protocols_messaging::kafka::Millis;
@@ -7,19 +7,16 @@ use rehearsal_sim::protocol::{self, Remark};
 use rehearsal_sim::random::Stream;
 use rehearsal_sim::time::Span;
 
-use super::Config;
-use super::settings::{Delivery, Engine, Processing, Settings};
+use super::settings::{Engine, Settings};
+use super::{Config, TICK};
 
 /// The most records per second after the split. The accounting keeps an entry for each.
 const MAX_RATE: u64 = 100_000;
 const MAX_PARTITIONS: u64 = 1024;
+const MAX_CONCURRENT: &str = "flink.execution.checkpointing.max-concurrent-checkpoints";
 
 fn error(key: &'static str, message: &str, help: &str) -> Remark {
     Remark { is_error: true, key, message: message.to_owned(), help: help.to_owned() }
-}
-
-fn pick<T: Copy>(rng: &mut Stream, choices: &[T]) -> T {
-    choices[rng.index(choices.len())]
 }
 
 impl Config {
@@ -30,7 +27,8 @@ impl Config {
             ("flink.parallelism.default", self.flink.parallelism == 0),
             ("flink.transaction.timeout.ms", self.flink.transaction_timeout == Millis(0)),
             ("streams.transaction.timeout.ms", self.streams.transaction_timeout == Millis(0)),
-            ("streams.commit.interval.ms", self.streams.commit_interval == Some(Millis(0))),
+            ("flink.records_per_buffer", self.flink.records_per_buffer == 0),
+            (MAX_CONCURRENT, self.flink.max_concurrent == 0),
             ("streams.session.timeout.ms", self.streams.session_timeout == Some(Millis(0))),
             ("streams.heartbeat.interval.ms", self.streams.heartbeat_interval == Some(Millis(0))),
             ("streams.max.poll.interval.ms", self.streams.max_poll_interval == Some(Millis(0))),
@@ -47,7 +45,23 @@ impl Config {
                 self.input.every,
                 Span((Span::secs(1).0 / MAX_RATE).saturating_mul(self.job.split)),
             ),
-            ("flink.execution.checkpointing.interval", self.flink.interval, Span::millis(10)),
+            (
+                "flink.execution.checkpointing.interval",
+                self.flink.interval,
+                Span::millis(10 * u64::from(self.flink.has_checkpoints())),
+            ),
+            ("flink.heartbeat.interval", self.flink.heartbeat_interval.unwrap_or(TICK), TICK),
+            ("flink.pekko.ask.timeout", self.flink.rpc_timeout, Span::secs(1)),
+            (
+                "flink.high-availability.zookeeper.client.session-timeout",
+                self.flink.session_timeout,
+                Span::secs(1),
+            ),
+            (
+                "flink.high-availability.kubernetes.leader-election.lease-duration",
+                self.flink.lease,
+                Span::secs(1),
+            ),
             ("flink.heartbeat.timeout", self.flink.heartbeat_timeout, Span::secs(1)),
             ("spark.network.timeout", self.spark.network_timeout, Span::secs(1)),
         ];
@@ -64,6 +78,46 @@ impl Config {
         let all = protocol::Config::review(&kafka, round_trip).into_iter();
         let new = all.filter(|remark| !remark.is_error && !known.contains(remark));
         new.map(|remark| Remark { key: "streams.session.timeout.ms", ..remark }).collect()
+    }
+
+    /// The values with which Flink refuses to start.
+    fn review_flink(&self) -> impl Iterator<Item = Remark> {
+        let flink = &self.flink;
+        let rules = [
+            (
+                flink.heartbeat_interval() > flink.heartbeat_timeout,
+                "flink.heartbeat.interval",
+                "must not exceed `heartbeat.timeout`",
+            ),
+            (
+                flink.failure_threshold == 0 || flink.failure_threshold < -1,
+                "flink.heartbeat.rpc-failure-threshold",
+                "must be at least 1, or -1",
+            ),
+            (
+                flink.is_unaligned() && flink.max_concurrent > 1,
+                MAX_CONCURRENT,
+                "must be 1 with unaligned checkpoints",
+            ),
+            (
+                flink.initial_backoff == Span::ZERO || flink.initial_backoff > flink.max_backoff,
+                "flink.restart-strategy.exponential-delay.initial-backoff",
+                "must be above 0s and at most `max-backoff`",
+            ),
+            (
+                flink.multiplier <= 1.0 || !flink.multiplier.is_finite(),
+                "flink.restart-strategy.exponential-delay.backoff-multiplier",
+                "must be above 1",
+            ),
+            (
+                !(0.0..=1.0).contains(&flink.jitter),
+                "flink.restart-strategy.exponential-delay.jitter-factor",
+                "must be between 0 and 1",
+            ),
+        ];
+        rules.into_iter().filter(|rule| rule.0).map(|(_, key, rule)| {
+            error(key, &format!("`{key}` {rule}"), "Flink rejects this value too")
+        })
     }
 
     fn review_combinations(&self) -> impl Iterator<Item = Remark> {
@@ -158,6 +212,7 @@ impl protocol::Config for Config {
     fn review(&self, round_trip: Span) -> Vec<Remark> {
         let mut remarks = self.kafka.review(round_trip);
         remarks.extend(self.review_limits().chain(self.review_combinations()));
+        remarks.extend(self.review_flink());
         remarks.extend(self.review_job_consumer(round_trip, &remarks));
         if let Err(message) = &self.samplers {
             remarks.push(error("input", message, "correct the `keys` or `delay` distribution"));
@@ -191,6 +246,17 @@ impl protocol::Config for Config {
         remarks.extend(limits::required("cluster.workers", workers, "they run the job"));
         remarks.extend(limits::required("cluster.consumers", consumers, "they read the output"));
         remarks.extend(limits::product("cluster.workers", "workers", &[workers], 100));
+        let slots = self.flink.slots.filter(|slots| *slots > 0 && self.engine == Engine::Flink);
+        if slots
+            .is_some_and(|slots| (slots.saturating_mul(workers) as usize) < self.flink.parallelism)
+        {
+            let message = "the workers have fewer slots than the job has subtasks";
+            let help = "add workers or slots, or reduce `parallelism.default`";
+            remarks.push(Remark {
+                is_error: false,
+                ..error("flink.taskmanager.numberOfTaskSlots", message, help)
+            });
+        }
         if coordinators > 1 || coordinators == 0 && self.engine != Engine::KafkaStreams {
             remarks.push(error(
                 "cluster.coordinators",
@@ -224,29 +290,6 @@ impl protocol::Config for Config {
     }
 
     fn vary(self, rng: &mut Stream, _: Span) -> Config {
-        let mut settings = Settings::from(self);
-        let Settings { engine, job, flink, streams, spark, broker, .. } = &mut settings;
-        *engine = pick(rng, &[Engine::Flink, Engine::KafkaStreams, Engine::Spark]);
-        let is_exact = rng.below(4) > 0;
-        broker.num_partitions = pick(rng, &[1, 2, 3]);
-        job.split = pick(rng, &[1, job.split]);
-        job.filter = pick(rng, &[1, 1, 2]);
-        job.count = rng.below(5) > 0;
-        job.window = (job.count && rng.below(3) == 0).then_some(Span::secs(1));
-        job.cost = Span::millis(pick(rng, &[0, 5]));
-        flink.parallelism = pick(rng, &[1, 2, 3]);
-        flink.delivery = if is_exact { Delivery::ExactlyOnce } else { Delivery::AtLeastOnce };
-        streams.guarantee =
-            if is_exact { Processing::ExactlyOnceV2 } else { Processing::AtLeastOnce };
-        streams.commit_interval =
-            Some(Millis(pick(rng, &[300, 1000])).min(streams.transaction_timeout));
-        streams.standbys = rng.below(2);
-        streams.cache_bytes = pick(rng, &[0, streams.cache_bytes]);
-        streams.suppress = is_exact && job.window.is_some() && rng.below(2) == 0;
-        spark.shuffle_partitions = pick(rng, &[1, 3]);
-        spark.receiver = !is_exact && job.window.is_none();
-        spark.write_ahead_log = true;
-        spark.max_offsets = pick(rng, &[None, Some(20)]).filter(|_| !spark.receiver);
-        settings.into()
+        super::vary::vary(self.into(), rng).into()
     }
 }

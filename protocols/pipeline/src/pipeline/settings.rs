@@ -1,12 +1,12 @@
 //! The `[pipeline]` table.
 
 use rehearsal_protocols_messaging::kafka::{BrokerConfig, ConsumerConfig, Millis, ProducerConfig};
-use rehearsal_protocols_streaming::dataflow::config::Restart;
 use rehearsal_sim::law::{KeyLaw, Law};
 use rehearsal_sim::time::Span;
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
+use super::flink::settings::Flink;
 use super::job::MAX_SPLIT;
 
 /// Declares a table. Each line is `"name" field: Type = default`.
@@ -15,12 +15,30 @@ macro_rules! table {
         #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
         #[serde(deny_unknown_fields, default)]
         $(#[$meta])*
-        pub(crate) struct $table { $($(#[$doc])* #[serde(rename = $key)] pub(super) $field: $type,)* }
+        pub(crate) struct $table { $($(#[$doc])* #[serde(rename = $key)] pub(in crate::pipeline) $field: $type,)* }
 
         impl Default for $table {
             fn default() -> Self { Self { $($field: $value,)* } }
         }
     };
+}
+pub(super) use table;
+
+/// Reads anything but a number, such as `${env:SLOTS}`, as 0, which causes a warning. Earlier
+/// versions accepted any value for these keys.
+pub(super) fn number_or_zero<'de, D: Deserializer<'de>>(input: D) -> Result<Option<u32>, D::Error> {
+    #[derive(Deserialize)]
+    #[serde(untagged)]
+    enum Written {
+        Number(Option<u32>),
+        Text(String),
+        Other(serde::de::IgnoredAny),
+    }
+    Ok(match Written::deserialize(input)? {
+        Written::Number(number) => number,
+        Written::Text(text) => Some(text.parse().unwrap_or(0)),
+        Written::Other(_) => Some(0),
+    })
 }
 
 table! {
@@ -120,49 +138,13 @@ table! {
         /// Tolerated disorder: Flink's out-of-orderness bound, the grace period of Kafka Streams, or
         /// Spark's watermark delay. Default 0s.
         "max_delay" max_delay: Span = Span::ZERO,
-        /// Processing time per record after the shuffle, on one thread per worker. Default 0s.
+        /// Processing time per record after the shuffle, on one thread per Flink subtask, Kafka
+        /// Streams instance or Spark executor. Default 0s.
         "cost" cost: Span = Span::ZERO,
+        /// The input record, counted from 0, on which the last operator always throws an exception.
+        /// Default: none.
+        "poison" poison: Option<u64> = None,
     }
-}
-
-table! {
-    /// Flink settings, with the names and defaults of Flink 2.3 unless noted.
-    #[schemars(extend("x-properties" = "jobmanager.* taskmanager.* rest.* state.*"))]
-    Flink {
-        /// Number of subtasks. Default 1.
-        #[schemars(range(min = 1, max = 32))]
-        "parallelism.default" parallelism: usize = 1,
-        /// Checkpoint interval, at least 10ms. Default 1s; Flink takes no checkpoints by default.
-        "execution.checkpointing.interval" interval: Span = Span::secs(1),
-        /// Time after which an incomplete checkpoint restarts the job. Default 10m.
-        "execution.checkpointing.timeout" timeout: Span = Span::secs(600),
-        /// Time without a heartbeat until a worker counts as failed, at least 1s. Default 50s.
-        "heartbeat.timeout" heartbeat_timeout: Span = Span::secs(50),
-        /// Restart strategy. Default `exponential`.
-        "restart-strategy" restart: Restart = Restart::Exponential {
-            first: Span::secs(1),
-            most: Span::secs(60),
-            reset: Span::secs(3600),
-        },
-        /// The Kafka sink's guarantee. Default "at-least-once", as in Flink SQL.
-        "sink.delivery-guarantee" delivery: Delivery = Delivery::AtLeastOnce,
-        /// Age at which Kafka aborts the sink's transaction. Default 900000, a default broker's
-        /// limit; Flink requests one hour.
-        #[schemars(range(min = 1))]
-        "transaction.timeout.ms" transaction_timeout: Millis = Millis(900_000),
-    }
-}
-
-/// The guarantee of Flink's Kafka sink.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum Delivery {
-    /// Checkpoints do not wait for Kafka.
-    None,
-    /// Checkpoints wait until Kafka has acknowledged the output.
-    AtLeastOnce,
-    /// Output is written in transactions that commit with each checkpoint.
-    ExactlyOnce,
 }
 
 table! {
@@ -172,12 +154,12 @@ table! {
         producer.* consumer.* acceptable.recovery.lag max.warmup.replicas max.task.idle.ms \
         probing.rebalance.interval.ms task.timeout.ms topology.optimization main.consumer.* \
         restore.consumer.* global.consumer.* admin.* topic.* auto.* delivery.timeout.ms \
-        request.timeout.ms max.poll.records acks retries"))]
+        request.timeout.ms acks retries"))]
     Streams {
         /// Whether commits use transactions. Default "at_least_once".
         "processing.guarantee" guarantee: Processing = Processing::AtLeastOnce,
-        /// Interval between commits. Default 30000, or 100 with exactly-once processing.
-        #[schemars(range(min = 1))]
+        /// Interval between commits. Default 30000, or 100 with exactly-once processing. With 0,
+        /// a commit follows as soon as anything is processed.
         "commit.interval.ms" commit_interval: Option<Millis> = None,
         /// Additional instances that keep a copy of each store. Default 0.
         "num.standby.replicas" standbys: u64 = 0,
@@ -202,6 +184,10 @@ table! {
         #[schemars(range(min = 1))]
         #[schemars(extend("x-names" = consumer_names("max.poll.interval.ms")))]
         "max.poll.interval.ms" max_poll_interval: Option<Millis> = None,
+        /// Maximum records per poll. Default 1000, unless `consumer` changes its value.
+        #[serde(deserialize_with = "number_or_zero")]
+        #[schemars(extend("x-names" = consumer_names("max.poll.records")))]
+        "max.poll.records" max_poll_records: Option<u32> = None,
         /// Any value enables static membership. Default: the value in `consumer`.
         #[schemars(extend("x-names" = consumer_names("group.instance.id")))]
         "group.instance.id" group_instance_id: Option<String> = None,
@@ -224,12 +210,16 @@ pub(crate) enum Processing {
     /// Offsets are committed after the output is flushed.
     AtLeastOnce,
     /// Offsets, changelogs and output are committed in one transaction.
+    #[serde(alias = "exactly_once_beta")]
     ExactlyOnceV2,
+    /// Deprecated, with one producer per task. It is simulated as "exactly_once_v2".
+    #[allow(clippy::doc_markdown)]
+    ExactlyOnce,
 }
 
 impl Streams {
     pub(super) fn is_exactly_once(&self) -> bool {
-        self.guarantee == Processing::ExactlyOnceV2
+        self.guarantee != Processing::AtLeastOnce
     }
 
     pub(super) fn commit_interval(&self) -> Span {
@@ -237,6 +227,16 @@ impl Streams {
             .unwrap_or(Millis(if self.is_exactly_once() { 100 } else { 30_000 }))
             .span()
     }
+}
+
+/// The offsets at which a Spark query starts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum StartingOffsets {
+    /// The oldest records.
+    Earliest,
+    /// The end of each partition, so that existing records are skipped.
+    Latest,
 }
 
 table! {
@@ -248,6 +248,10 @@ table! {
         /// Maximum records per batch of the direct source. Default: all available records.
         #[schemars(range(min = 1))]
         "maxOffsetsPerTrigger" max_offsets: Option<u64> = None,
+        /// Where a new query of the direct source starts. Default "latest".
+        "startingOffsets" starting_offsets: StartingOffsets = StartingOffsets::Latest,
+        /// Whether the query fails if offsets that it needs are deleted or truncated. Default true.
+        "failOnDataLoss" fail_on_data_loss: bool = true,
         /// Number of reduce tasks. Default 2; Spark's default is 200.
         #[schemars(range(min = 1, max = 200))]
         "sql.shuffle.partitions" shuffle_partitions: usize = 2,

@@ -1,6 +1,6 @@
 //! A consumer application that reads the output topic.
 
-use rehearsal_protocols_messaging::kafka::ClientInput;
+use rehearsal_protocols_messaging::kafka::{ClientInput, ConsumerEvent, Offsets};
 
 use super::clients::{Clients, Reader};
 use super::config::OUTPUT_GROUP;
@@ -11,6 +11,8 @@ use super::{Application, Event, Fx};
 pub(crate) struct Sink {
     clients: Clients,
     reader: Reader,
+    /// After SIGTERM, the offsets whose commit precedes the exit.
+    closing: Option<Offsets>,
 }
 
 impl Sink {
@@ -19,7 +21,12 @@ impl Sink {
         let reader = clients.open_reader(config.consumer.clone(), fx, |consumer, fx| {
             consumer.subscribe(OUTPUT_GROUP, vec![config.topic("output")], fx);
         });
-        Sink { clients, reader }
+        Sink { clients, reader, closing: None }
+    }
+
+    fn exit(&mut self, fx: &mut Fx<'_>) {
+        self.clients.close_reader(Some(self.reader), fx);
+        fx.exit("SIGTERM");
     }
 }
 
@@ -28,7 +35,28 @@ impl Application for Sink {
         self.clients.step(input, fx);
     }
 
+    /// Commits its positions and leaves the group.
+    fn stop(&mut self, fx: &mut Fx<'_>) {
+        let positions = self.clients.consumer(self.reader).positions();
+        if positions.is_empty() {
+            return self.exit(fx);
+        }
+        self.closing = Some(positions.clone());
+        self.clients.commit_offsets(self.reader, positions, fx);
+    }
+
     fn advance(&mut self, fx: &mut Fx<'_>) {
+        if let Some(last) = &self.closing {
+            let consumer = self.clients.consumer(self.reader);
+            let is_done = std::iter::from_fn(|| consumer.next_event()).any(|event| match event {
+                ConsumerEvent::Committed(offsets) => offsets == *last,
+                _ => event == ConsumerEvent::CommitFailed,
+            });
+            if is_done {
+                self.exit(fx);
+            }
+            return;
+        }
         loop {
             let batches = self.clients.drain(self.reader, fx);
             if !batches.is_empty() && !fx.config().consumer.enable_auto_commit {

@@ -15,6 +15,7 @@ pub(crate) struct Source {
     /// The next record's ID. Producers take turns.
     next: u64,
     producers: u64,
+    is_stopping: bool,
 }
 
 impl Source {
@@ -26,8 +27,8 @@ impl Source {
         };
         fx.note(Event::ProducerStarted(config.setup(fx)));
         let producer = with_kafka(fx, |fx| Producer::new(1, config.producer.clone(), None, fx));
-        let source =
-            Source { producer, next: missed.next_multiple_of(producers) + index, producers };
+        let next = missed.next_multiple_of(producers) + index;
+        let source = Source { producer, next, producers, is_stopping: false };
         source.schedule(fx);
         source
     }
@@ -59,7 +60,7 @@ impl Application for Source {
     }
 
     fn on_timer(&mut self, timer: Timer, fx: &mut Fx<'_>) {
-        if timer != Timer::JobInterval {
+        if timer != Timer::JobInterval || self.is_stopping {
             return;
         }
         let (config, id) = (fx.config(), self.next);
@@ -79,6 +80,14 @@ impl Application for Source {
         self.schedule(fx);
     }
 
+    /// Closes the producer, which first delivers its buffered records.
+    fn stop(&mut self, fx: &mut Fx<'_>) {
+        self.is_stopping = true;
+        fx.disarm(Timer::JobInterval);
+        with_kafka(fx, |fx| self.producer.flush(fx));
+        self.advance(fx);
+    }
+
     fn advance(&mut self, fx: &mut Fx<'_>) {
         let ids = |records: &[kafka::Record]| records.iter().map(|record| record.id).collect();
         while let Some(event) = self.producer.next_event() {
@@ -94,6 +103,9 @@ impl Application for Source {
                 ProducerEvent::Failed { records, .. } => fx.note(Event::InputFailed(ids(&records))),
                 _ => {}
             }
+        }
+        if self.is_stopping && self.producer.is_flushed() {
+            fx.exit("SIGTERM");
         }
     }
 }

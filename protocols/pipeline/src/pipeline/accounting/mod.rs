@@ -18,7 +18,6 @@ pub(super) use checks::INVARIANTS;
 
 use super::Config;
 use super::job::{Items, Row};
-use super::settings::Engine;
 
 /// The properties that the settings promise, and what else the accounting needs to know about them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -124,6 +123,8 @@ pub(super) const METRICS: &[&str] = &[
     "consumer_lag_max",
     "job_commits",
     "commit_ms_max",
+    "checkpoints_failed",
+    "checkpoints_expired",
     "job_restarts",
     "consecutive_restarts_max",
     "jobs_failed",
@@ -177,32 +178,4 @@ pub(super) fn assess(config: &Config, run: &mut Assessment) {
     run.warn_of("overcounted", "overcounted");
     run.warn_of("undercounted", "undercounted");
     warn_of_limits(run);
-    warn_of_engine_limits(config, run);
-}
-
-/// Adds the cases to the headline in which the real engine would have given another result.
-fn warn_of_engine_limits(config: &Config, run: &mut Assessment) {
-    let (cost, latency) = (config.job.cost.0, run.metric("latency_p50_ns").unsigned_abs());
-    let poll = u64::from(config.consumer.max_poll_records) * config.job.split;
-    let limits = [
-        (
-            config.engine == Engine::Spark
-                && !config.spark.receiver
-                && run.metric("lost_in_input") > 0,
-            "the job continued after input was lost, where Spark's `failOnDataLoss` can stop it",
-        ),
-        (
-            config.engine == Engine::KafkaStreams
-                && run.metric("transactions_timed_out") > 0
-                && cost.saturating_mul(poll) > config.streams.transaction_timeout.span().0,
-            "commits wait for the end of a poll, where Kafka Streams commits between records",
-        ),
-        (
-            (1..cost).contains(&latency),
-            "the latency omits `job.cost`, because results are sent before their processing ends",
-        ),
-    ];
-    for (_, text) in limits.into_iter().filter(|(is_reached, _)| *is_reached) {
-        run.warn(&format!("model limit: {text}"));
-    }
 }

@@ -1,62 +1,85 @@
-//! Flink: Kafka offsets and operator state in aligned checkpoints, and a two-phase commit sink.
+//! Flink: Kafka offsets and operator state in checkpoints, and a two-phase commit sink.
 //!
-//! Each subtask chains a Kafka source to the stateless operators and, after the shuffle, the
-//! aggregation to a Kafka sink. Any failure restarts all subtasks from the last checkpoint.
+//! Each subtask occupies one slot. It chains a Kafka source to the stateless operators and, after
+//! the shuffle, the aggregation to a Kafka sink. A failure restarts the subtask's region from the
+//! last checkpoint: all subtasks, or only itself if the job does not count and so has no shuffle.
 
+mod backoff;
 mod channel;
+mod checkpoints;
 mod job_manager;
+mod region;
+mod registry;
+pub(super) mod settings;
 mod sink;
+mod source;
 mod subtask;
 mod task_manager;
 
+use std::fmt;
 use std::sync::Arc;
 
-use rehearsal_protocols_messaging::kafka::{Offsets, TopicPartition};
-use rehearsal_protocols_streaming::windowing::EventTime;
-use rehearsal_sim::sorted::SortedMap;
+use rehearsal_sim::time::LocalTime;
 
 pub(crate) use channel::{ChannelId, Element};
 pub(crate) use job_manager::JobManager;
 pub(crate) use task_manager::TaskManager;
 
-use super::job::Aggregator;
+use super::job::{Aggregator, Item};
 use super::membership::Process;
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-struct SourceState {
-    offsets: Offsets,
-    max_times: SortedMap<TopicPartition, EventTime>,
-}
-
 /// One subtask's part of a checkpoint.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, PartialEq, Eq, Hash)]
 pub(crate) struct Snapshot {
     checkpoint: u64,
-    source: SourceState,
+    source: source::SourceState,
     aggregator: Aggregator,
     sink: sink::SinkState,
+    /// The items that unaligned barriers overtook in the subtask's outputs and in its inputs.
+    unsent: Vec<Item>,
+    unprocessed: Vec<Item>,
 }
 
 impl Snapshot {
+    fn in_flight(&self) -> usize {
+        self.unsent.len() + self.unprocessed.len()
+    }
+
     pub(super) fn entries(&self) -> usize {
-        self.aggregator.entries()
+        self.aggregator.entries() + self.in_flight()
+    }
+}
+
+/// Scripts hold this text, so that of an aligned checkpoint must not change.
+impl fmt::Debug for Snapshot {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut text = f.debug_struct("Snapshot");
+        text.field("checkpoint", &self.checkpoint).field("source", &self.source);
+        text.field("aggregator", &self.aggregator).field("sink", &self.sink);
+        if self.in_flight() > 0 {
+            text.field("in_flight", &self.in_flight());
+        }
+        text.finish()
     }
 }
 
 /// The job manager's durable state.
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Metadata {
+    /// The number of deployments of any region.
     attempt: u64,
     /// The last completed checkpoint, by subtask. Empty before the first.
     snapshots: Vec<Arc<Snapshot>>,
-    /// The attempt that completed it.
-    checkpointed_in: u64,
+    /// The number of restarts since then.
+    restarts: i64,
     has_failed: bool,
+    /// With high availability, when the leadership expires unless it is renewed.
+    leads_until: LocalTime,
 }
 
-/// Omits what only the accounting needs. Scripts hold this text, so it must not change.
-impl std::fmt::Debug for Metadata {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+/// Scripts hold this text, so it must not change.
+impl fmt::Debug for Metadata {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Metadata")
             .field("attempt", &self.attempt)
             .field("snapshots", &self.snapshots)
@@ -65,10 +88,13 @@ impl std::fmt::Debug for Metadata {
     }
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+/// One attempt to run a region.
+#[derive(Clone, PartialEq, Eq, Hash)]
 pub(crate) struct Deployment {
     attempt: u64,
-    /// The worker of each subtask.
+    /// The index of the region's first subtask, which identifies the region.
+    region: usize,
+    /// The worker and the state of each of its subtasks.
     workers: Vec<Process>,
     snapshots: Vec<Arc<Snapshot>>,
 }
@@ -76,5 +102,17 @@ pub(crate) struct Deployment {
 impl Deployment {
     pub(super) fn entries(&self) -> usize {
         self.snapshots.iter().map(|snapshot| snapshot.entries()).sum()
+    }
+}
+
+/// Scripts hold this text, so that of the first region must not change.
+impl fmt::Debug for Deployment {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut text = f.debug_struct("Deployment");
+        text.field("attempt", &self.attempt);
+        if self.region > 0 {
+            text.field("region", &self.region);
+        }
+        text.field("workers", &self.workers).field("snapshots", &self.snapshots).finish()
     }
 }

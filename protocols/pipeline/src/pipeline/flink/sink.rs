@@ -5,8 +5,9 @@ use rehearsal_protocols_messaging::kafka::{self, ProducerId};
 use rehearsal_protocols_streaming::dataflow::graph::spread;
 use rehearsal_sim::mutant;
 
+use super::settings::Delivery;
 use crate::pipeline::clients::{Clients, Status, Writer};
-use crate::pipeline::settings::Delivery;
+use crate::pipeline::job::Items;
 use crate::pipeline::{Bug, Fx};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -35,7 +36,7 @@ pub(super) struct SinkState {
     /// The first transaction after the checkpoint.
     next: TransactionalId,
     committables: Vec<Committable>,
-    /// For the accounting: the items that were written since the previous checkpoint.
+    /// For the accounting: the items that were written since the last completed checkpoint.
     pub(super) written: Vec<u64>,
 }
 
@@ -54,6 +55,8 @@ pub(super) struct KafkaSink {
     id: TransactionalId,
     writer: Writer,
     has_written: bool,
+    /// For the accounting: the items before each checkpoint that is not known to be complete.
+    written: Vec<(u64, Items<u64>)>,
     prepared: Vec<(Committable, Writer)>,
     committing: Vec<(Committable, Writer)>,
     /// Producers that abort the transactions of earlier attempts by reusing their IDs.
@@ -72,8 +75,9 @@ impl KafkaSink {
         let is_transactional = fx.config().flink.delivery == Delivery::ExactlyOnce;
         let id = TransactionalId { attempt, subtask, number: state.next.number };
         let writer = clients.open_writer(is_transactional.then_some(id.encode()), fx);
-        let (prepared, committing, aborting) = Default::default();
-        let mut sink = KafkaSink { id, writer, has_written: false, prepared, committing, aborting };
+        let (has_written, written, prepared, committing, aborting) = Default::default();
+        let mut sink =
+            KafkaSink { id, writer, has_written, written, prepared, committing, aborting };
         for committable in mutant!(fx, Bug::NoCommitOnRecovery, &state.committables[..], &[]) {
             let writer = clients.resume(committable.id.encode(), committable.producer, fx);
             sink.prepared.push((*committable, writer));
@@ -88,6 +92,19 @@ impl KafkaSink {
 
     pub(super) fn is_recovering(&self) -> bool {
         !self.aborting.is_empty()
+    }
+
+    /// Whether the sink accepts records.
+    pub(super) fn is_ready(&self, clients: &Clients) -> bool {
+        !self.is_recovering() && !self.has_failed(clients)
+    }
+
+    pub(super) fn close(self, clients: &mut Clients, fx: &mut Fx<'_>) {
+        let open = self.prepared.iter().chain(&self.committing).map(|(_, writer)| *writer);
+        let aborting = self.aborting.iter().map(|(_, writer)| *writer);
+        for writer in open.chain(aborting).chain([self.writer]) {
+            clients.close_writer(writer, fx);
+        }
     }
 
     pub(super) fn has_failed(&self, clients: &Clients) -> bool {
@@ -149,16 +166,27 @@ impl KafkaSink {
         if mutant!(fx, Bug::CommitAtBarrier, false, true) {
             self.commit(checkpoint, clients, fx);
         }
+        self.written.push((checkpoint, clients.take_written(writer)));
         let open = self.committing.iter().chain(&self.prepared);
         Some(SinkState {
             next: self.id,
-            written: clients.take_written(writer).to_vec(),
+            written: self.written.iter().flat_map(|(_, items)| items.iter().copied()).collect(),
             committables: open.map(|(committable, _)| *committable).collect(),
         })
     }
 
-    /// Commits the transactions up to a completed checkpoint.
-    pub(super) fn commit(&mut self, checkpoint: u64, clients: &mut Clients, fx: &mut Fx<'_>) {
+    pub(super) fn on_checkpoint_complete(
+        &mut self,
+        id: u64,
+        clients: &mut Clients,
+        fx: &mut Fx<'_>,
+    ) {
+        self.written.retain(|(checkpoint, _)| *checkpoint > id);
+        self.commit(id, clients, fx);
+    }
+
+    /// Commits the transactions up to a checkpoint.
+    fn commit(&mut self, checkpoint: u64, clients: &mut Clients, fx: &mut Fx<'_>) {
         for (committable, writer) in
             self.prepared.extract_if(.., |(one, _)| one.checkpoint <= checkpoint)
         {

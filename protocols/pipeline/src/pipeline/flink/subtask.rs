@@ -1,29 +1,51 @@
-//! One parallel instance of the job's operators.
+//! One parallel instance of the job's operators. Those after the shuffle share a thread.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 
-use super::channel::{Channel, ChannelId, Element};
-use super::sink::KafkaSink;
-use super::{Deployment, Snapshot, SourceState};
-use crate::pipeline::clients::{Clients, Reader, ingest, next_offset};
-use crate::pipeline::job::{Aggregator, shuffle};
-use crate::pipeline::{Event, Fx, Message, Role};
 use rehearsal_protocols_streaming::dataflow::operator::State;
-use rehearsal_protocols_streaming::windowing::{EventTime, Watermarks};
+use rehearsal_protocols_streaming::windowing::Watermarks;
+use rehearsal_sim::sorted::SortedMap;
+use rehearsal_sim::time::{LocalTime, Span};
+
+use super::channel::{ChannelId, EXCLUSIVE_BUFFERS, Element, FLOATING_BUFFERS, Input, Output};
+use super::settings::Mode;
+use super::sink::KafkaSink;
+use super::source::{KafkaSource, SourceState};
+use super::{Deployment, Snapshot};
+use crate::pipeline::clients::Clients;
+use crate::pipeline::job::{Aggregator, Item};
+use crate::pipeline::{Event, Fx, Message, Role};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Subtask {
-    attempt: u64,
+    pub(super) attempt: u64,
+    pub(super) region: usize,
     index: usize,
-    reader: Reader,
-    source: SourceState,
-    /// The last checkpoint triggered here, and the source's state at its barrier.
-    triggered: (u64, SourceState),
-    pub(super) channels: Vec<Channel>,
+    pub(super) source: KafkaSource,
+    /// One channel for each subtask of the region, and the one that was read last.
+    pub(super) inputs: Vec<Input>,
+    turn: usize,
+    /// The unprocessed items of a buffer, and whether the buffer belongs to that input.
+    work: VecDeque<Item>,
+    holds_buffer: bool,
+    busy_until: LocalTime,
+    /// Whether that time is spent on the first item of `work`.
+    is_working: bool,
+    /// When the subtask throws an exception.
+    fails_at: Option<LocalTime>,
     watermarks: Watermarks,
     pub(super) aggregator: Aggregator,
     pub(super) sink: KafkaSink,
-    last_snapshot: Option<Arc<Snapshot>>,
+    /// The latest checkpoint that was triggered here, and the latest whose snapshot was taken.
+    triggered: u64,
+    taken: u64,
+    /// The source's part of each checkpoint that is not acknowledged yet.
+    source_parts: SortedMap<u64, (SourceState, Vec<Item>)>,
+    /// A snapshot that waits for its synchronous phase or for the other unaligned barriers.
+    unfinished: Option<Snapshot>,
+    /// The latest snapshots, in case their acknowledgements are lost.
+    acknowledged: VecDeque<Arc<Snapshot>>,
 }
 
 impl Subtask {
@@ -33,129 +55,197 @@ impl Subtask {
         clients: &mut Clients,
         fx: &mut Fx<'_>,
     ) -> Subtask {
-        let Deployment { attempt, ref workers, ref snapshots } = *deployment;
-        let Snapshot { source, aggregator, sink, .. } = match snapshots.get(index) {
-            Some(snapshot) => Snapshot::clone(snapshot),
-            None => {
-                let partitions =
-                    fx.config().partitions_of("input").skip(index).step_by(workers.len());
-                let source = SourceState {
-                    offsets: partitions.map(|partition| (partition, 0)).collect(),
-                    ..Default::default()
-                };
-                Snapshot {
-                    checkpoint: 0,
-                    source,
-                    aggregator: Aggregator::new(fx),
-                    sink: Default::default(),
-                }
-            }
-        };
-        let channel =
-            |to: usize| Channel::new(ChannelId { attempt, from: index, to }, workers[to].0);
+        let Deployment { attempt, region, ref workers, ref snapshots } = *deployment;
+        let snapshot = snapshots.get(index - region).map(|snapshot| Snapshot::clone(snapshot));
+        let snapshot = snapshot.unwrap_or_else(|| Snapshot {
+            checkpoint: 0,
+            source: SourceState::initial(index, fx),
+            aggregator: Aggregator::new(fx),
+            sink: Default::default(),
+            unsent: Vec::new(),
+            unprocessed: Vec::new(),
+        });
+        let (mut inputs, mut outputs) = (Vec::new(), Vec::new());
+        for (to, &(peer, _)) in (region..).zip(workers) {
+            let id = ChannelId { attempt, from: index, to };
+            // Backlogged remote inputs share their receiver's floating buffers.
+            let remote = workers.iter().filter(|(other, _)| *other != peer).count().max(1);
+            let credits =
+                if peer == fx.me() { 1 } else { EXCLUSIVE_BUFFERS + FLOATING_BUFFERS / remote };
+            inputs.push(Input::new(id, peer));
+            outputs.push(Output::new(id, peer, credits));
+        }
+        let failures = fx.config().flink.fail_at.iter().map(|at| LocalTime(at.0));
         Subtask {
             attempt,
+            region,
             index,
-            reader: clients.read_from(&source.offsets, fx),
-            source,
-            triggered: Default::default(),
-            channels: (0..workers.len()).map(channel).collect(),
+            fails_at: failures.filter(|at| index == 0 && *at > fx.now()).min(),
+            source: KafkaSource::restore(snapshot.source, &snapshot.unsent, outputs, clients, fx),
+            inputs,
+            turn: 0,
+            work: snapshot.unprocessed.into(),
+            holds_buffer: false,
+            busy_until: fx.now(),
+            is_working: false,
             watermarks: Watermarks::new(workers.len()),
-            aggregator,
-            sink: KafkaSink::restore(attempt, index, &sink, clients, fx),
-            last_snapshot: None,
+            aggregator: snapshot.aggregator,
+            sink: KafkaSink::restore(attempt, index, &snapshot.sink, clients, fx),
+            triggered: 0,
+            taken: 0,
+            source_parts: SortedMap::new(),
+            unfinished: None,
+            acknowledged: VecDeque::new(),
         }
     }
 
-    pub(super) fn tick(&mut self, fx: &mut Fx<'_>) {
-        let (job, source) = (&fx.config().job, &self.source);
-        let times = source
-            .offsets
-            .keys()
-            .map(|partition| *source.max_times.get(partition).unwrap_or(&EventTime::MIN));
-        let watermark = times.min().unwrap_or(EventTime::MAX).minus(job.max_delay);
-        for channel in &mut self.channels {
-            channel.tick(fx);
-            if job.window.is_some() && channel.has_credit() {
-                channel.send(Element::Watermark(watermark), fx);
-            }
+    pub(super) fn close(self, clients: &mut Clients, fx: &mut Fx<'_>) {
+        clients.close_reader(Some(self.source.reader), fx);
+        self.sink.close(clients, fx);
+    }
+
+    pub(super) fn has_failed(&self, clients: &Clients, fx: &Fx<'_>) -> bool {
+        self.fails_at.is_some_and(|at| at <= fx.now()) || self.sink.has_failed(clients)
+    }
+
+    /// The times at which the subtask can continue without an input.
+    pub(super) fn deadlines(&self) -> impl Iterator<Item = LocalTime> {
+        let buffers = self.source.outputs.iter().filter_map(Output::due);
+        buffers.chain(self.fails_at).chain([self.busy_until])
+    }
+
+    /// Starts a checkpoint at the source. Returns `false` if the trigger is a repeated one.
+    pub(super) fn trigger(&mut self, checkpoint: u64, fx: &mut Fx<'_>) -> bool {
+        let is_new = checkpoint > self.triggered;
+        if is_new {
+            self.triggered = checkpoint;
+            self.source_parts.insert(checkpoint, self.source.snapshot(checkpoint, fx));
+        } else if let Some(one) = self.acknowledged.iter().find(|one| one.checkpoint == checkpoint)
+        {
+            self.acknowledge(one, fx);
+        }
+        is_new
+    }
+
+    fn acknowledge(&self, snapshot: &Arc<Snapshot>, fx: &mut Fx<'_>) {
+        for manager in fx.all(Role::Coordinator) {
+            let (attempt, subtask, snapshot) = (self.attempt, self.index, snapshot.clone());
+            fx.send(manager, Message::AcknowledgeCheckpoint { attempt, subtask, snapshot });
         }
     }
 
-    pub(super) fn trigger(&mut self, checkpoint: u64, fx: &mut Fx<'_>) {
-        if checkpoint <= self.triggered.0 {
-            return self.acknowledge(fx);
-        }
-        self.triggered = (checkpoint, self.source.clone());
-        self.last_snapshot = None;
-        self.channels.iter_mut().for_each(|channel| channel.send(Element::Barrier(checkpoint), fx));
+    /// The checkpoint whose barriers are being aligned. A later barrier supersedes an earlier one.
+    fn aligning(&self, fx: &Fx<'_>) -> Option<u64> {
+        let config = &fx.config().flink;
+        let latest = self.inputs.iter().map(|input| input.reached).max();
+        latest.filter(|id| *id > self.taken && config.mode == Mode::ExactlyOnce)
     }
 
-    fn acknowledge(&self, fx: &mut Fx<'_>) {
-        for (manager, snapshot) in fx.all(Role::Coordinator).zip(self.last_snapshot.clone()) {
-            fx.send(
-                manager,
-                Message::AcknowledgeCheckpoint {
-                    attempt: self.attempt,
-                    subtask: self.index,
-                    snapshot,
-                },
-            );
-        }
+    fn due_snapshot(&self, fx: &Fx<'_>) -> Option<u64> {
+        let due = if fx.config().flink.is_unaligned() {
+            self.inputs.iter().map(|input| input.arrived).max()
+        } else {
+            let earliest = self.inputs.iter().map(|input| input.reached).min();
+            earliest.filter(|id| self.aligning(fx).is_none_or(|latest| latest == *id))
+        };
+        due.filter(|id| *id > self.taken)
     }
 
-    /// Reads from Kafka until the source is backpressured.
-    pub(super) fn read(&mut self, clients: &mut Clients, fx: &mut Fx<'_>) {
-        while self.channels.iter().all(Channel::has_credit) {
-            let (batches, mut items) = (clients.poll(self.reader, fx), Vec::new());
-            if batches.is_empty() {
-                return;
-            }
-            for polled in batches {
-                self.source.offsets.insert(polled.partition, next_offset(&polled));
-                let max = self.source.max_times.entry(polled.partition).or_insert(EventTime::MIN);
-                max.0 =
-                    polled.records().iter().fold(max.0, |max, record| max.max(record.timestamp));
-                items.extend(ingest(&polled, u64::MAX, fx));
-            }
-            for to in 0..self.channels.len() {
-                let share = shuffle(&items, to, self.channels.len());
-                if !share.is_empty() {
-                    self.channels[to].send(Element::Records(share), fx);
+    /// Returns `None` while the sink is flushing.
+    fn take_snapshot(&mut self, id: u64, clients: &mut Clients, fx: &mut Fx<'_>) -> Option<()> {
+        let (config, sink) = (&fx.config().flink, self.sink.snapshot(id, clients, fx)?);
+        if config.is_unaligned() {
+            self.inputs.iter_mut().for_each(|input| input.capture(id));
+        }
+        self.unfinished = Some(Snapshot {
+            checkpoint: id,
+            source: SourceState::default(),
+            aggregator: self.aggregator.clone(),
+            sink,
+            unsent: Vec::new(),
+            unprocessed: self.work.iter().copied().collect(),
+        });
+        (self.taken, self.busy_until) = (id, fx.now() + config.sync_duration);
+        Some(())
+    }
+
+    fn finish_snapshot(&mut self, fx: &mut Fx<'_>) {
+        let has_all = |id| self.inputs.iter().all(|input| input.arrived >= id);
+        let Some(mut snapshot) = self.unfinished.take_if(|one| has_all(one.checkpoint)) else {
+            return;
+        };
+        let checkpoint = snapshot.checkpoint;
+        self.source_parts = self.source_parts.split_off(&checkpoint);
+        let Some(part) = self.source_parts.remove(&checkpoint) else { return };
+        (snapshot.source, snapshot.unsent) = part;
+        self.inputs.iter_mut().for_each(|input| snapshot.unprocessed.append(&mut input.captured.1));
+        fx.note(Event::SnapshotTaken { checkpoint });
+        let snapshot = Arc::new(snapshot);
+        self.acknowledge(&snapshot, fx);
+        self.acknowledged.push_front(snapshot);
+        self.acknowledged.truncate(fx.config().flink.max_concurrent as usize);
+    }
+
+    /// Takes an element from the next input that has one and is not blocked at a barrier.
+    fn receive(&mut self, clients: &mut Clients, fx: &mut Fx<'_>) -> Option<()> {
+        let (aligning, count) = (self.aligning(fx), self.inputs.len());
+        let (turn, element) = (1..=count).find_map(|step| {
+            let turn = (self.turn + step) % count;
+            let input = Some(&mut self.inputs[turn]).filter(|one| Some(one.reached) != aligning)?;
+            Some((turn, input.receive()?))
+        })?;
+        (self.turn, self.holds_buffer) = (turn, true);
+        match element {
+            Element::Records(items) => self.work.extend(items.iter()),
+            Element::Watermark(time) => {
+                if let Some(time) = self.watermarks.hear(turn, time) {
+                    self.sink.write(self.aggregator.advance(State::pass, time, fx), clients, fx);
                 }
             }
+            Element::Barrier(checkpoint) => self.inputs[turn].reached = checkpoint,
+        }
+        Some(())
+    }
+
+    /// Processes up to `count` items. Returns `None` if one of them throws an exception.
+    fn process(&mut self, count: usize, clients: &mut Clients, fx: &mut Fx<'_>) -> Option<()> {
+        let items = Vec::from_iter(self.work.drain(..count));
+        let sound = fx.config().job.before_poison(&items);
+        self.sink.write(self.aggregator.process(sound, false, fx), clients, fx);
+        if sound.len() < count {
+            (self.fails_at, self.work) = (Some(fx.now()), VecDeque::new());
+        }
+        (sound.len() == count).then_some(())
+    }
+
+    /// Does the thread's next piece of work. Returns `None` if it has to wait.
+    fn step(&mut self, clients: &mut Clients, fx: &mut Fx<'_>) -> Option<()> {
+        if std::mem::take(&mut self.is_working) {
+            self.process(1, clients, fx)?;
+        }
+        if self.work.is_empty() && std::mem::take(&mut self.holds_buffer) {
+            self.inputs[self.turn].release(fx);
+        }
+        self.finish_snapshot(fx);
+        let cost = fx.config().job.cost;
+        if let Some(checkpoint) = self.due_snapshot(fx) {
+            self.take_snapshot(checkpoint, clients, fx)
+        } else if self.work.is_empty() {
+            self.receive(clients, fx)
+        } else if cost == Span::ZERO {
+            self.process(self.work.len(), clients, fx)
+        } else {
+            (self.is_working, self.busy_until) = (true, fx.now() + cost);
+            Some(())
         }
     }
 
-    /// Processes one element of each input. Returns the number of records, or `None` if all inputs wait.
-    pub(super) fn process(&mut self, clients: &mut Clients, fx: &mut Fx<'_>) -> Option<usize> {
-        if self.channels.iter().all(|channel| channel.is_blocked) {
-            let sink = self.sink.snapshot(self.triggered.0, clients, fx)?;
-            let ((checkpoint, source), aggregator) =
-                (self.triggered.clone(), self.aggregator.clone());
-            self.last_snapshot = Some(Arc::new(Snapshot { checkpoint, source, aggregator, sink }));
-            fx.note(Event::SnapshotTaken { checkpoint });
-            self.acknowledge(fx);
-            self.channels.iter_mut().for_each(|channel| channel.is_blocked = false);
-        }
-        let (mut processed, mut results) = (None, Vec::new());
-        for (input, channel) in self.channels.iter_mut().enumerate() {
-            let Some(element) = channel.receive(fx) else { continue };
-            let count = processed.get_or_insert(0);
-            match element {
-                Element::Records(items) => {
-                    *count += items.len();
-                    results.extend(self.aggregator.process(&items, false, fx));
-                }
-                Element::Watermark(time) => {
-                    if let Some(time) = self.watermarks.hear(input, time) {
-                        results.extend(self.aggregator.advance(State::pass, time, fx));
-                    }
-                }
-                Element::Barrier(_) => channel.is_blocked = true,
-            }
-        }
-        self.sink.write(results, clients, fx);
-        processed
+    pub(super) fn advance(&mut self, clients: &mut Clients, fx: &mut Fx<'_>) {
+        self.sink.advance(clients, fx);
+        self.source.advance(clients, fx);
+        while self.busy_until <= fx.now()
+            && self.sink.is_ready(clients)
+            && self.step(clients, fx).is_some()
+        {}
     }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use rehearsal_protocols_messaging::kafka::{ClientInput, Offsets};
+use rehearsal_protocols_messaging::kafka::{ClientInput, OffsetReset, Offsets};
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::SortedMap;
@@ -13,6 +13,7 @@ use super::{Batch, Logs, Task};
 use crate::pipeline::clients::{Clients, Reader};
 use crate::pipeline::job::Aggregator;
 use crate::pipeline::membership::{Membership, Process};
+use crate::pipeline::settings::StartingOffsets;
 use crate::pipeline::{Application, Bug, Event, Fx, Message, Role, Stored, Timer, gauge_ms};
 
 /// `spark.sql.streaming.pollingDelay`.
@@ -42,6 +43,8 @@ pub(crate) struct Driver {
     attempts: SortedMap<usize, Attempt>,
     receiver: Option<(u64, Process)>,
     next_block: u64,
+    /// Whether the query has ended with an exception. A restarted driver tries again.
+    has_failed: bool,
 }
 
 impl Driver {
@@ -66,18 +69,43 @@ impl Driver {
         fx.rewrite(vec![Stored::Spark(logs)]);
     }
 
+    fn fail(&mut self, fx: &mut Fx<'_>) {
+        fx.count("jobs_failed", (!self.has_failed).into());
+        self.has_failed = true;
+    }
+
+    fn list_offsets(&mut self, which: OffsetReset, fx: &mut Fx<'_>) -> Option<Offsets> {
+        let partitions = Vec::from_iter(fx.config().partitions_of("input"));
+        self.clients.list_offsets(which, &mut self.offset_request, &partitions, fx)
+    }
+
+    /// Looks up and stores the offsets at which a new query starts.
+    fn find_start(&mut self, fx: &mut Fx<'_>) {
+        let which = match fx.config().spark.starting_offsets {
+            StartingOffsets::Earliest => OffsetReset::Earliest,
+            StartingOffsets::Latest => OffsetReset::Latest,
+        };
+        if let Some(offsets) = self.list_offsets(which, fx) {
+            self.logs.offsets = offsets;
+            self.persist(fx);
+            self.plan(fx);
+        }
+    }
+
     /// Plans a batch. A receiver's batches queue; the direct source waits for the previous one.
     fn plan(&mut self, fx: &mut Fx<'_>) {
         let config = fx.config();
         let maps = if config.spark.receiver {
             std::mem::take(&mut self.logs.blocks)
+        } else if self.logs.offsets.is_empty() {
+            return self.find_start(fx);
         } else if self.logs.planned.is_empty()
-            && let Some(ends) = self.clients.end_offsets(
-                &mut self.offset_request,
-                &Vec::from_iter(config.partitions_of("input")),
-                fx,
-            )
+            && let Some(ends) = self.list_offsets(OffsetReset::Latest, fx)
         {
+            let is_truncated = ends.iter().any(|(id, end)| Some(end) < self.logs.offsets.get(id));
+            if is_truncated && config.spark.fail_on_data_loss {
+                return self.fail(fx);
+            }
             self.take_ranges(&ends, fx)
         } else {
             return;
@@ -113,7 +141,8 @@ impl Driver {
 
     /// Launches the tasks whose inputs are ready, and commits the batch after the last one.
     fn schedule(&mut self, resend: bool, fx: &mut Fx<'_>) {
-        let Some(Batch { planned, maps }) = self.logs.planned.front().cloned() else { return };
+        let batch = self.logs.planned.front().filter(|_| !self.has_failed);
+        let Some(Batch { planned, maps }) = batch.cloned() else { return };
         if self.started.is_none() {
             self.started = Some(fx.now());
             gauge_ms("scheduling_delay_ms", fx.now().since(planned), fx);
@@ -191,6 +220,10 @@ impl Driver {
         }
     }
 
+    pub(crate) fn status(&self) -> &'static str {
+        if self.has_failed { "failed" } else { "running" }
+    }
+
     pub(crate) fn view(&self, view: &mut View) {
         view.field("committed batches", self.logs.committed);
         view.field("planned batches", self.logs.planned.len());
@@ -211,6 +244,11 @@ impl Application for Driver {
                     (attempt.is_finished, attempt.state) = (true, state);
                 }
             }
+            Message::TaskFailed { attempt }
+                if self.attempts.values().any(|one| one.id == attempt) =>
+            {
+                self.fail(fx);
+            }
             Message::AddBlock { receiver, sequence, items }
                 if self.receiver.is_some_and(|(id, _)| id == receiver) =>
             {
@@ -229,6 +267,9 @@ impl Application for Driver {
 
     fn on_timer(&mut self, timer: Timer, fx: &mut Fx<'_>) {
         let config = &fx.config().spark;
+        if self.has_failed {
+            return;
+        }
         if timer == Timer::JobInterval {
             self.is_trigger_due = true;
             return fx.arm(timer, config.trigger.max(POLLING_DELAY));
@@ -240,12 +281,12 @@ impl Application for Driver {
         }
     }
 
-    fn on_disconnect(&mut self, peer: NodeId) {
+    fn on_disconnect(&mut self, peer: NodeId, _: &mut Fx<'_>) {
         self.executors.remove(peer);
     }
 
     fn advance(&mut self, fx: &mut Fx<'_>) {
-        if self.is_trigger_due {
+        if self.is_trigger_due && !self.has_failed {
             self.plan(fx);
         }
         self.schedule(false, fx);

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use rehearsal_protocols_messaging::kafka::{ClientInput, Offsets};
+use rehearsal_protocols_messaging::kafka::{CleanupPolicy, ClientInput, Offsets};
 use rehearsal_protocols_streaming::dataflow::operator::State;
 use rehearsal_protocols_streaming::windowing::EventTime;
 use rehearsal_sim::protocol::NodeId;
@@ -12,18 +12,21 @@ use rehearsal_sim::view::View;
 use super::Task;
 use super::receiver::Receiver;
 use crate::pipeline::clients::{Clients, Reader, Status, Writer, ingest};
-use crate::pipeline::job::{Aggregator, Item, Items, Processor, shuffle};
+use crate::pipeline::job::{Aggregator, Item, Items, Processor, owner};
 use crate::pipeline::{Application, Fx, Message, Role, Timer};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 enum Phase {
-    Reading(Reader, Vec<Item>),
+    /// The next offset, and the items before it.
+    Reading(Reader, u64, Vec<Item>),
     Mapped(Items),
     /// Shuffle blocks by map task, each with that task's highest event time.
     Fetching(SortedMap<u64, (Items, EventTime)>),
     Computing(Items, EventTime),
     Flushing(Arc<Aggregator>),
     Reduced(Arc<Aggregator>),
+    /// The task threw an exception that every retry would repeat.
+    Failed,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -38,13 +41,13 @@ pub(crate) struct Executor {
 }
 
 fn report_if_finished(id: u64, phase: &Phase, fx: &mut Fx<'_>) {
-    let state = match phase {
-        Phase::Mapped(_) => None,
-        Phase::Reduced(state) => Some(state),
+    let message = match phase {
+        Phase::Mapped(_) => Message::TaskFinished { id, state: None },
+        Phase::Reduced(state) => Message::TaskFinished { id, state: Some(state.clone()) },
+        Phase::Failed => Message::TaskFailed { attempt: id },
         _ => return,
     };
-    fx.all(Role::Coordinator)
-        .for_each(|driver| fx.send(driver, Message::TaskFinished { id, state: state.cloned() }));
+    fx.all(Role::Coordinator).for_each(|driver| fx.send(driver, message.clone()));
 }
 
 impl Executor {
@@ -54,6 +57,7 @@ impl Executor {
             (Some((_, phase)), _) => phase,
             (None, Task::MapRange(partition, range)) => Phase::Reading(
                 self.clients.read_from(&Offsets::from_iter([(*partition, range.start)]), fx),
+                range.start,
                 Vec::new(),
             ),
             (None, Task::MapBlock(items)) => Phase::Mapped(items.clone()),
@@ -71,14 +75,22 @@ impl Executor {
     /// Returns a task's next phase if the current one is complete.
     fn run(&mut self, task: &Task, phase: &mut Phase, fx: &mut Fx<'_>) -> Option<Phase> {
         match (task, phase) {
-            (Task::MapRange(partition, range), Phase::Reading(reader, items)) => {
+            (Task::MapRange(partition, range), Phase::Reading(reader, next, items)) => {
+                // The consumer moves without returning records only if its offset is out of range.
+                let position = self.clients.consumer(*reader).position(*partition);
+                let config = fx.config();
+                let is_compacted = config.broker.log_cleanup_policy == CleanupPolicy::Compact;
+                if position != Some(*next) && config.spark.fail_on_data_loss && !is_compacted {
+                    self.clients.close_reader(Some(*reader), fx);
+                    return Some(Phase::Failed);
+                }
                 for polled in self.clients.drain(*reader, fx) {
                     items.extend(ingest(&polled, range.end, fx));
                 }
-                self.clients
-                    .consumer(*reader)
-                    .position(*partition)
-                    .filter(|position| *position >= range.end)?;
+                *next = self.clients.consumer(*reader).position(*partition)?;
+                if *next < range.end {
+                    return None;
+                }
                 self.clients.close_reader(Some(*reader), fx);
                 Some(Phase::Mapped(items.drain(..).collect()))
             }
@@ -96,6 +108,9 @@ impl Executor {
             (Task::Reduce { state, .. }, Phase::Computing(items, max_time))
                 if !self.processor.is_busy =>
             {
+                if fx.config().job.before_poison(items).len() < items.len() {
+                    return Some(Phase::Failed);
+                }
                 let mut state = Aggregator::clone(state);
                 let mut results = state.process(items, true, fx);
                 results.extend(state.advance(State::end_batch, *max_time, fx));
@@ -116,7 +131,7 @@ impl Executor {
         self.oldest_id = self.oldest_id.max(oldest);
         let kept = self.tasks.split_off(&oldest);
         for (_, phase) in std::mem::replace(&mut self.tasks, kept).into_values() {
-            if let Phase::Reading(reader, _) = phase {
+            if let Phase::Reading(reader, ..) = phase {
                 self.clients.close_reader(Some(reader), fx);
             }
         }
@@ -144,7 +159,12 @@ impl Application for Executor {
                 if let Some((_, Phase::Mapped(items))) = self.tasks.get(&map) {
                     let max_time =
                         items.iter().map(|item| item.record.time).max().unwrap_or(EventTime::MIN);
-                    let items = shuffle(items, partition, fx.config().spark.shuffle_partitions);
+                    let tasks = fx.config().spark.shuffle_partitions;
+                    let items = items
+                        .iter()
+                        .filter(|item| owner(item, tasks) == partition)
+                        .copied()
+                        .collect();
                     fx.send(from, Message::ShuffleBlock { map, reduce, items, max_time });
                 }
             }

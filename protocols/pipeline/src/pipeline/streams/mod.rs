@@ -7,15 +7,17 @@
 mod assignor;
 mod store;
 
+use std::collections::VecDeque;
+
 use rehearsal_protocols_messaging::kafka::{
     ClientInput, ConsumerEvent, Offsets, Polled, TopicPartition,
 };
 use rehearsal_sim::mutant;
 use rehearsal_sim::sorted::{SortedMap, SortedSet};
-use rehearsal_sim::time::LocalTime;
+use rehearsal_sim::time::{LocalTime, Span};
 use rehearsal_sim::view::View;
 
-use super::clients::{Clients, Reader, Status, Writer, ingest, next_offset};
+use super::clients::{Clients, Reader, Status, Writer, ingest, next_offset, take_front};
 use super::config::{Config, JOB_GROUP};
 use super::job::{Aggregator, Item, Processor};
 use super::{Application, Bug, Event, Fx, Timer, gauge_ms, position_in_role};
@@ -29,7 +31,14 @@ pub(crate) struct Instance {
     writer: Writer,
     tasks: SortedSet<TopicPartition>,
     stores: SortedMap<u16, Store>,
+    /// Records that wait for the thread, and the time of the last poll.
+    polled: VecDeque<Polled>,
+    last_poll: LocalTime,
+    /// The record on which the thread is spending its cost, with its items.
+    current: Option<(Polled, Vec<Item>)>,
     uncommitted: Offsets,
+    is_member: bool,
+    is_stopping: bool,
     is_commit_due: bool,
     /// Restarts since the last commit.
     restarts: i64,
@@ -74,11 +83,32 @@ fn connect(clients: &mut Clients, fx: &mut Fx<'_>) -> (Reader, Writer) {
     (reader, clients.open_writer(config.streams.is_exactly_once().then_some(fx.me().0.into()), fx))
 }
 
+fn arm_commit(fx: &mut Fx<'_>) {
+    let interval = fx.config().streams.commit_interval();
+    if interval > Span::ZERO {
+        fx.arm(Timer::JobInterval, interval);
+    }
+}
+
+/// The items of an input or repartition topic's records.
+fn items_of(polled: &Polled, fx: &mut Fx<'_>) -> Vec<Item> {
+    if polled.partition.topic == fx.config().topic("input") {
+        ingest(polled, u64::MAX, fx)
+    } else {
+        polled.records().iter().map(Item::decode).collect()
+    }
+}
+
+/// Whether a task only writes its items to the repartition topic.
+fn is_forwarding(polled: &Polled, config: &Config) -> bool {
+    config.repartitions() && polled.partition.topic == config.topic("input")
+}
+
 impl Instance {
     pub(super) fn boot(fx: &mut Fx<'_>) -> Instance {
         let mut clients = Clients::default();
         let (reader, writer) = connect(&mut clients, fx);
-        let (processor, tasks, stores, uncommitted) = Default::default();
+        let (processor, tasks, stores, polled, uncommitted) = Default::default();
         let mut instance = Instance {
             clients,
             processor,
@@ -86,13 +116,18 @@ impl Instance {
             writer,
             tasks,
             stores,
+            polled,
+            last_poll: fx.now(),
+            current: None,
             uncommitted,
+            is_member: false,
+            is_stopping: false,
             is_commit_due: false,
             restarts: 0,
             commit: None,
         };
         instance.update_stores(fx);
-        fx.arm(Timer::JobInterval, fx.config().streams.commit_interval());
+        arm_commit(fx);
         instance
     }
 
@@ -104,7 +139,8 @@ impl Instance {
         self.clients.close_reader(Some(self.reader), fx);
         self.clients.close_writer(self.writer, fx);
         (self.reader, self.writer) = connect(&mut self.clients, fx);
-        (self.tasks, self.uncommitted, self.commit) = Default::default();
+        (self.tasks, self.polled, self.uncommitted, self.commit, self.is_member) =
+            Default::default();
         self.update_stores(fx);
     }
 
@@ -141,10 +177,14 @@ impl Instance {
         while let Some(event) = self.clients.consumer(self.reader).next_event() {
             any = true;
             match event {
-                ConsumerEvent::Assigned(tasks) => self.tasks.extend(tasks),
+                ConsumerEvent::Assigned(tasks) => {
+                    self.tasks.extend(tasks);
+                    self.is_member = true;
+                }
                 ConsumerEvent::Revoked(tasks) => {
                     self.begin_commit(fx);
                     self.tasks.retain(|task| !tasks.contains(task));
+                    self.polled.retain(|polled| !tasks.contains(&polled.partition));
                 }
                 ConsumerEvent::Committed(_) => self.end_commit(fx),
                 _ => self.rejoin(fx),
@@ -215,33 +255,44 @@ impl Instance {
         self.processor.charge(fx.config().streams.restore_cost, total, fx);
     }
 
-    /// Runs a task on a batch. Returns the number of items that reached the last operator.
-    fn process(&mut self, polled: &Polled, fx: &mut Fx<'_>) -> usize {
+    /// Runs a task on some records. Returns `false` if it throws an exception, which ends the process.
+    fn process(&mut self, polled: &Polled, items: &[Item], fx: &mut Fx<'_>) -> bool {
         let config = fx.config();
         self.uncommitted.insert(polled.partition, next_offset(polled));
-        let is_input = polled.partition.topic == config.topic("input");
-        let items = if is_input {
-            ingest(polled, u64::MAX, fx)
-        } else {
-            polled.records().iter().map(Item::decode).collect()
-        };
-        if is_input && config.repartitions() {
-            self.clients.send(
-                self.writer,
-                config.topic("repartition"),
-                None,
-                items.iter().map(Item::encode).collect(),
-                fx,
-            );
-            return 0;
+        if is_forwarding(polled, config) {
+            let records = items.iter().map(Item::encode).collect();
+            self.clients.send(self.writer, config.topic("repartition"), None, records, fx);
+            return true;
         }
+        let sound = config.job.before_poison(items);
         match self.stores.get_mut(&polled.partition.partition) {
-            Some(store) => store.process(&items, self.writer, &mut self.clients, fx),
+            Some(store) => store.process(sound, self.writer, &mut self.clients, fx),
             None => {
-                self.clients.emit(self.writer, Aggregator::new(fx).process(&items, false, fx), fx);
+                self.clients.emit(self.writer, Aggregator::new(fx).process(sound, false, fx), fx);
             }
         }
-        items.len()
+        if sound.len() < items.len() {
+            fx.exit("uncaught exception in the stream thread");
+        }
+        sound.len() == items.len()
+    }
+
+    /// Polls when all records are processed, or after half of `max.poll.interval.ms`. Returns
+    /// whether the group has changed.
+    fn poll(&mut self, fx: &mut Fx<'_>) -> bool {
+        let config = fx.config();
+        let limit =
+            config.streams.max_poll_interval.unwrap_or(config.consumer.max_poll_interval_ms);
+        if !self.polled.is_empty() && fx.now().since(self.last_poll).0 <= limit.span().0 / 2 {
+            return false;
+        }
+        self.last_poll = fx.now();
+        self.polled.extend(self.clients.poll(self.reader, fx));
+        self.handle_group_events(fx)
+    }
+
+    pub(super) fn is_healthy(&self) -> bool {
+        self.is_member && self.status() != "restoring"
     }
 
     pub(super) fn status(&self) -> &'static str {
@@ -274,27 +325,50 @@ impl Application for Instance {
         self.processor.is_busy &= timer != Timer::JobWork;
         if timer == Timer::JobInterval {
             self.is_commit_due = true;
-            fx.arm(timer, fx.config().streams.commit_interval());
+            arm_commit(fx);
         }
     }
 
+    /// Commits and exits. Kafka Streams does not leave its group, so its tasks wait for the session
+    /// timeout or for its return.
+    fn stop(&mut self, fx: &mut Fx<'_>) {
+        self.is_stopping = true;
+        self.advance(fx);
+    }
+
     fn advance(&mut self, fx: &mut Fx<'_>) {
+        let config = fx.config();
         while !self.processor.is_busy {
+            if let Some((polled, items)) = self.current.take()
+                && !self.process(&polled, &items, fx)
+            {
+                return;
+            }
             self.handle_group_events(fx);
+            self.is_commit_due |=
+                self.is_stopping || config.streams.commit_interval() == Span::ZERO;
             if self.is_commit_due && self.clients.consumer(self.reader).member().is_some() {
                 self.begin_commit(fx);
             }
             self.continue_commit(fx);
+            if self.is_stopping && self.commit.is_none() {
+                return fx.exit("SIGTERM");
+            }
             self.restore(fx);
             if self.commit.is_some() || self.processor.is_busy {
                 return;
             }
-            let batches = self.clients.poll(self.reader, fx);
-            let items = batches.iter().map(|polled| self.process(polled, fx)).sum();
-            self.processor.charge(fx.config().job.cost, items, fx);
-            if !self.handle_group_events(fx) && batches.is_empty() {
-                return;
+            if self.poll(fx) {
+                continue;
             }
+            // Commits happen between records.
+            let count = if config.job.cost == Span::ZERO { usize::MAX } else { 1 };
+            let Some(polled) = take_front(&mut self.polled, count) else { return };
+            let items = items_of(&polled, fx);
+            if !is_forwarding(&polled, config) {
+                self.processor.charge(config.job.cost, items.len(), fx);
+            }
+            self.current = Some((polled, items));
         }
     }
 }

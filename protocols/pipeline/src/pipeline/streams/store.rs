@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use rehearsal_protocols_common::digest::mix;
-use rehearsal_protocols_messaging::kafka::{self, Offsets, TopicPartition};
+use rehearsal_protocols_messaging::kafka::{self, OffsetReset, Offsets, TopicPartition};
 use rehearsal_protocols_streaming::dataflow::operator::Out;
 use rehearsal_protocols_streaming::dataflow::record::Record;
 use rehearsal_protocols_streaming::windowing::EventTime;
@@ -95,7 +95,12 @@ impl Store {
     pub(super) fn try_activate(&mut self, clients: &mut Clients, fx: &mut Fx<'_>) {
         let (Some(reader), Some(assigned)) = (self.reader, self.assigned) else { return };
         if self.end_offset.is_none() {
-            let offsets = clients.end_offsets(&mut self.end_request, &[self.changelog], fx);
+            let offsets = clients.list_offsets(
+                OffsetReset::Latest,
+                &mut self.end_request,
+                &[self.changelog],
+                fx,
+            );
             self.end_offset = offsets.map(|offsets| offsets[&self.changelog]);
         }
         let position = clients.consumer(reader).position(self.changelog);
