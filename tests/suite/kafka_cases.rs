@@ -55,6 +55,7 @@ fn a_new_partition_stalls_until_its_first_delivery() {
 fn a_stall_covers_records_that_expire_or_never_reach_a_leader() {
     let retention = [
         "fault=[{ at = '10s', pause = 'consumers', for = '40s' }]",
+        "kafka.broker.log.roll.ms=500",
         "kafka.broker.log.retention.ms=5000",
         "kafka.broker.log.retention.check.interval.ms=1000",
     ];
@@ -145,7 +146,7 @@ fn the_headline_names_a_restart_loop_whose_lag_follows_commits() {
 }
 
 #[test]
-fn settings_that_fail_in_kafka_cause_warnings() {
+fn settings_that_fail_in_kafka_warn_and_fail() {
     let one_replica = [
         "kafka.broker.offsets.topic.replication.factor=1",
         "kafka.broker.transaction.state.log.replication.factor=1",
@@ -161,23 +162,27 @@ fn settings_that_fail_in_kafka_cause_warnings() {
     ];
     for (name, cause, fix) in cases {
         assert!(warnings(name, &[]).contains(cause), "{name}");
-        assert!(head(name, &[]).headline().contains("model limit"), "{name}");
+        let refused = head(name, &[]);
+        assert_eq!((refused.verdict, refused.metrics["records_delivered"]), (Judgement::Fail, 0));
         assert!(load(name, fix, &[]).remarks.is_empty(), "{name}");
-        assert!(!head(name, fix).headline().contains("model limit"), "{name}");
+        assert_eq!(head(name, fix).verdict, Judgement::Pass, "{name}");
     }
-    assert_eq!(head("oversized-record", &[]).verdict, Judgement::Inconclusive);
     let streams = warnings("pipeline/kafka-streams", &["pipeline.streams.session.timeout.ms=4000"]);
     assert!(streams.contains("group.min.session.timeout.ms"));
     let variable = "kafka.broker.group.min.session.timeout.ms=${env:MIN}";
-    assert!(warnings("session-below-broker-minimum", &[variable]).contains("would not let"));
+    let text = warnings("session-below-broker-minimum", &[variable]);
+    assert!(text.contains("does not let") && text.contains("invalid value"), "{text}");
+}
+
+#[test]
+fn retention_passes_an_open_transaction() {
+    assert_eq!(head("retention-behind-open-transaction", &[]).verdict, Judgement::Pass);
 }
 
 #[test]
 fn the_headline_names_other_limits_of_the_model() {
-    let cases: [(&str, &[&str], &str); 4] = [
+    let cases: [(&str, &[&str], &str); 2] = [
         ("flink-cost-in-latency", &[], "omits `job.cost`"),
-        ("retention-behind-open-transaction", &[], "delayed retention"),
-        ("kafka/broker-crash", &["kafka.producer.buffer.memory=1000"], "full buffer"),
         ("kafka/broker-crash", &["kafka.history_limit=100"], "history_limit"),
     ];
     for (name, settings, text) in cases {
@@ -197,7 +202,12 @@ const UNUSED: &[(&str, &str, &str)] = &[
          broker.transaction.partition.verification.enable=false \
          broker.transaction.abort.timed.out.transaction.cleanup.interval.ms=700",
     ),
-    ("kafka/broker-crash", "producer.acks=0", "producer.retries=1 producer.retry.backoff.max.ms=5"),
+    ("kafka/broker-crash", "producer.acks=0", "producer.retries=1"),
+    (
+        "kafka/broker-crash",
+        "broker.log.roll.ms=500",
+        "broker.log.roll.hours=1 producer.send.buffer.bytes=1",
+    ),
     (
         "kafka/broker-crash",
         "producer={'partitioner.ignore.keys'=true}",

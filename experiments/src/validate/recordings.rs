@@ -245,7 +245,8 @@ impl Recording {
             let has = |unit| metric.split('_').any(|part| part == unit);
             let (is_time, scale) = (has("ns") || has("ms"), if has("ms") { 1e6 } else { 1.0 });
             let real = Summary::of(values.iter().map(|value| value * scale).collect())?;
-            let values = simulated.iter().map(|run| Some(*run.get(metric.as_str())? as f64 * scale));
+            let values =
+                simulated.iter().map(|run| Some(*run.get(metric.as_str())? as f64 * scale));
             let simulated = values.collect::<Option<_>>().and_then(Summary::of);
             let agreement = simulated.map_or(Agreement::NotSimulated, |it| {
                 Agreement::of(real.median, it.median, is_time)

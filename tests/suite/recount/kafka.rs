@@ -9,6 +9,9 @@ use rehearsal::sim::record::{Record, RowKind};
 use super::logs::{Logs, lines, numbers};
 use super::{Recount, Wait, largest, longest_stall};
 
+/// How the trace reports the end of a process.
+const ENDINGS: [&str; 3] = ["crashes", "is killed", "shuts down"];
+
 #[derive(Default)]
 struct Sent {
     created: u64,
@@ -35,7 +38,7 @@ fn replay(config: &Config, run: &Record) -> (BTreeMap<u64, Sent>, Logs) {
                 let ended = (line.at, line.text.ends_with("()"));
                 sent.entry(id).and_modify(|record| _ = record.ended.get_or_insert(ended));
             }
-            (RowKind::Fault, "crashes" | "crashes,", _) => {
+            (RowKind::Fault, _, _) if ENDINGS.iter().any(|end| line.text.starts_with(end)) => {
                 for record in sent.values_mut().filter(|record| record.producer == line.node) {
                     record.ended.get_or_insert((line.at, false));
                 }

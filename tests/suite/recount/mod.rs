@@ -120,6 +120,7 @@ fn the_pipeline_reports_the_lag_loss_and_stalls_in_its_trace() {
         &[
             "fault=[{ at = '4s', crash = 'workers', restart_after = '6s' }]",
             "pipeline.input.records=60",
+            "pipeline.broker.log.roll.ms=200",
             "pipeline.broker.log.retention.ms=2000",
             "pipeline.broker.log.retention.check.interval.ms=500",
         ],

@@ -30,8 +30,9 @@ fn retention_bounds_broker_memory() {
 
 #[test]
 fn a_full_buffer_and_an_expired_batch_fail_without_loss() {
-    for limit in ["kafka.producer.buffer.memory=1000", "kafka.producer.delivery.timeout.ms=1000"] {
-        let run = metrics("kafka/broker-crash", &[limit, "kafka.producer.request.timeout.ms=1000"]);
+    let full = "kafka.producer={buffer.memory=50000,max.block.ms=10}";
+    for limit in [full, "kafka.producer={delivery.timeout.ms=1000,request.timeout.ms=1000}"] {
+        let run = metrics("kafka/broker-crash", &[limit]);
         assert!(run["records_failed"] > 20, "{limit}: {run:?}");
         assert_eq!(
             run["records_delivered"] + run["records_failed"],
@@ -51,7 +52,12 @@ fn the_sticky_partitioner_makes_fewer_batches() {
 
 #[test]
 fn invalid_settings_are_rejected_with_their_cause() {
-    let cases: [(&[&str], &str); 10] = [
+    let cases: [(&[&str], &str); 15] = [
+        (&["kafka.reassign=[{topic='x',replicas=['n1']}]"], "no topic"),
+        (&["kafka.reassign=[{partition=3,replicas=['n1']}]"], "no partition 3"),
+        (&["kafka.reassign=[{replicas=['n1','n1']}]"], "different brokers"),
+        (&["kafka.reassign=[{replicas=['producer1']}]"], "different brokers"),
+        (&["kafka.reassign=[{replicas=['n4']}]"], "names n4"),
         (
             &[
                 "kafka.producer.max.in.flight.requests.per.connection=6",

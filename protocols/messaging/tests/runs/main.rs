@@ -2,4 +2,5 @@
 
 mod family;
 mod kafka;
+mod kafka_operations;
 mod work_queue;

@@ -60,8 +60,8 @@ pub(super) struct Journal {
     incarnation: u64,
     /// Whether the previous process shut down cleanly.
     pub(super) was_closed: bool,
-    /// Whether the previous process left complete logs.
-    was_complete: bool,
+    /// Whether the logs are known to have what earlier processes acknowledged.
+    pub(super) was_complete: bool,
     is_closed: bool,
 }
 

@@ -22,6 +22,7 @@ pub(super) enum Phase {
 impl Broker {
     pub(in crate::kafka) fn stop(&mut self, fx: &mut Fx<'_>) {
         if fx.config().broker.has_controlled_shutdown() && self.metadata.version > 0 {
+            self.journal.was_complete |= self.is_in_sync();
             self.phase = Phase::Draining { since: fx.now() };
             self.lifecycle.next_heartbeat = fx.now();
             self.run(fx);

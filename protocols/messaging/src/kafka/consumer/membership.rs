@@ -378,7 +378,10 @@ impl Consumer {
                 }
                 self.fail_commit(fx);
             }
-            (Error::InvalidSessionTimeout, _) => fx.exit("the broker refused session.timeout.ms"),
+            (Error::InvalidSessionTimeout, _) => {
+                group.phase = Phase::Unsubscribed;
+                fx.exit("the broker refused session.timeout.ms");
+            }
             (Error::UnknownMemberId | Error::IllegalGeneration, _) => group.phase = Phase::Evicted,
             (Error::RebalanceInProgress, _) if group.phase == Phase::Stable => {
                 group.phase = Phase::Rejoin;
