@@ -8,6 +8,7 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from functools import partial
+from pathlib import Path
 from typing import NamedTuple, Protocol
 
 from .errors import Failure
@@ -40,6 +41,12 @@ class Event(NamedTuple):
     node: str
 
 
+def cpu_ticks() -> tuple[int, int]:
+    """The machine's idle and total CPU time."""
+    ticks = [int(word) for word in Path("/proc/stat").read_text().split()[1:9]]
+    return ticks[3] + ticks[4], sum(ticks)
+
+
 class RunEnded(Exception):
     """Ends a background action when the run does."""
 
@@ -54,6 +61,8 @@ class Schedule:
         self.events: list[Event] = []
         # The longest time by which a fault was late.
         self.delay = 0.0
+        # The share of CPU time that the machine had to spare during `run`.
+        self.idle = 0.0
         self._sandbox = sandbox
         self._cluster = cluster
         self._actions: list[tuple[float, Callable[[], object]]] = []
@@ -78,6 +87,7 @@ class Schedule:
 
     def run(self, faults: Sequence[Fault], duration: float) -> None:
         """Returns at the end of the run, and leaves the nodes as they are. An action's error is raised here."""
+        idle_before, total_before = cpu_ticks()
         try:
             for when, action in self._actions:
                 self._background(action, when)
@@ -86,6 +96,8 @@ class Schedule:
             self._ended.wait(duration - self.now())
         finally:
             self._ended.set()
+        idle, total = cpu_ticks()
+        self.idle = (idle - idle_before) / max(1, total - total_before)
         for future in self._futures:
             future.result()
         self._threads.shutdown()

@@ -24,10 +24,10 @@ def parse_duration(text: str) -> float | None:
 
 
 def flatten(table: Mapping[str, object], prefix: str = "") -> dict[str, object]:
-    """Joins the keys of nested tables with dots."""
+    """Joins the keys of nested tables with dots. An empty table stays a value."""
     flat: dict[str, object] = {}
     for key, value in table.items():
-        flat.update(flatten(value, f"{prefix}{key}.") if isinstance(value, dict) else {prefix + key: value})
+        flat.update(flatten(value, f"{prefix}{key}.") if isinstance(value, dict) and value else {prefix + key: value})
     return flat
 
 
@@ -147,12 +147,14 @@ class Table:
         A duration becomes a number if the key ends in a unit: `linger.ms = "1s"` gives `1000`.
         """
         prefix = table + "." if table else ""
+        if self._values.get(table) == {}:
+            self._read.add(table)
         keys = [key for key in self._values if key.startswith(prefix) and key not in self._read]
         return {key.removeprefix(prefix): self._setting(key) for key in keys}
 
     def _setting(self, key: str) -> str:
         value = self.value(key)
-        if isinstance(value, list):
+        if isinstance(value, list | dict):
             raise self.refusal(key, "expected a single value")
         unit = SETTING_UNITS.get(key.rpartition(".")[2])
         seconds = parse_duration(value) if isinstance(value, str) else None
@@ -164,7 +166,10 @@ class Table:
 
     def unread(self) -> Iterator[str]:
         """The full paths of the keys that nothing has read."""
-        yield from (self._name + key for key in self._values if key not in self._read)
+        for key, value in self._values.items():
+            is_known_table = value == {} and any(read.startswith(key + ".") for read in self._read)
+            if key not in self._read and not is_known_table:
+                yield self._name + key
         for children in self._children.values():
             for child in children:
                 yield from child.unread()

@@ -88,6 +88,9 @@ class KafkaExperiment(Experiment):
         servers = [*plan.servers.brokers, *plan.servers.controllers, "brokers", "controllers", *dynamic]
         scenario.check_targets([*servers, *client_targets(plan)])
         for index, fault in enumerate(scenario.faults):
+            rolls_consumers = fault.kind == "rolling_restart" and any(n.startswith("consumer") for n in fault.names)
+            if rolls_consumers and fault.wait_for_health:
+                raise Refusal(f"`fault[{index}]`: consumers have no health check here; set `wait_for_health = false`")
             returns = fault.lasts is not None or any(other.kind == "restart" for other in scenario.faults)
             loses_cache = fault.kind == "power_off" and returns and not is_private(fault, plan)
             if loses_cache and not scenario.table.has("kafka.writeback"):

@@ -12,9 +12,8 @@ from . import server_log
 from .clients import Clients, client_targets, is_private
 from .cluster import KafkaCluster, join
 from .metrics import PartitionLog, measure
-from .plan import Reassignment, Topic
-
-REASSIGNMENT_CHECK_INTERVAL = 0.2
+from .plan import Topic
+from .reassignment import Reassigner
 
 
 class KafkaRun:
@@ -23,13 +22,12 @@ class KafkaRun:
     def __init__(self, cluster: KafkaCluster, batch: Sequence[Clients], number: int) -> None:
         self._cluster, self._batch = cluster, batch
         self._owners = {clients.prefix + node: (clients, node) for clients in batch for node in clients.nodes}
-        # The duration of each finished reassignment, in milliseconds.
-        self._reassignments: list[int] = []
         cluster.start([replace(t, name=clients.prefix + t.name) for clients in batch for t in clients.plan.topics])
         spares = [agent for clients in batch for agent in clients.prepare(number)]
         with ThreadPoolExecutor() as threads:
             list(threads.map(lambda agent: agent.ask("warm", 1), spares))
         self._schedule = Schedule(cluster.sandbox, self)
+        self._reassigner = Reassigner(cluster.agent, self._schedule)
 
     def execute(self) -> None:
         first, schedule = self._batch[0], self._schedule
@@ -43,7 +41,9 @@ class KafkaRun:
                 if topic.grow_at is not None:
                     schedule.at(topic.grow_at, partial(self._grow, clients.prefix, topic))
             for move in clients.plan.reassignments:
-                schedule.at(move.at, partial(self._reassign, clients.prefix, move))
+                schedule.at(
+                    move.at, partial(self._reassigner.execute, replace(move, topic=clients.prefix + move.topic))
+                )
         schedule.run(faults, first.scenario.duration)
 
     def results(self) -> list[Run]:
@@ -58,15 +58,16 @@ class KafkaRun:
         for process in cluster.sandbox.nodes.values():
             process.wait()
         notes = {
+            "cpu_idle_percent": round(self._schedule.idle * 100),
             "fault_delay_ms": round(self._schedule.delay * 1000),
             "restart_until_registration_ms": cluster.restart_times(server_log.REGISTERING),
             "restart_took_ms": cluster.restart_times(server_log.STARTED),
             "rolling_restart_finished_at_ms": [round(event.at * 1000) for event in events if event.kind == "rolled"],
-            "reassignment_took_ms": self._reassignments,
             "exited_without_a_fault": crashed,
         }
         runs = [self._measure(clients) for clients in self._batch]
         for run in runs:
+            run.metrics |= self._reassigner.metrics(self._batch[0].scenario.duration)
             run.notes |= {name: value for name, value in notes.items() if value != []}
         return runs
 
@@ -111,15 +112,6 @@ class KafkaRun:
     def _grow(self, prefix: str, topic: Topic) -> None:
         total = len(topic.replicas) + len(topic.added_replicas)
         self._cluster.agent.ask("grow", prefix + topic.name, total, " ".join(map(join, topic.added_replicas)))
-
-    def _reassign(self, prefix: str, move: Reassignment) -> None:
-        """Follows `kafka-reassign-partitions.sh`: `--execute`, and then `--verify` until the move is complete."""
-        agent, topic = self._cluster.agent, prefix + move.topic
-        agent.ask("reassign", topic, join(move.partitions), join(move.replicas), move.throttle)
-        while agent.ask("is-reassigned", topic, join(move.partitions), join(move.replicas)) != ["true"]:
-            self._schedule.sleep(REASSIGNMENT_CHECK_INTERVAL)
-        self._reassignments.append(round((self._schedule.now() - move.at) * 1000))
-        agent.ask("unthrottle", topic)
 
     def _measure(self, clients: Clients) -> Run:
         logs = {

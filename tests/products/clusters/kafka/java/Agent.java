@@ -63,8 +63,7 @@ public final class Agent {
     private List<?> query(String command, List<String> words) throws Exception {
         return switch (command) {
             case "in-sync" -> List.of(operator().areInSync(list(words.get(0))));
-            case "is-reassigned" -> List.of(
-                operator().isReassigned(words.get(0), list(words.get(1)), list(words.get(2))));
+            case "placed-on" -> operator().partitionsOn(words.get(0), list(words.get(1)));
             case "read-log" -> LogReader.read(Path.of(words.get(0)));
             default -> throw new IllegalArgumentException("unknown command " + command);
         };

@@ -60,14 +60,13 @@ final class Operator {
             .orElse(false);
     }
 
-    boolean isReassigned(String topic, List<Integer> partitions, List<Integer> replicas)
-            throws InterruptedException, ExecutionException {
-        return describe(Set.of(topic))
-            .map(all -> all.iterator().next().partitions().stream()
-                .filter(partition -> partitions.contains(partition.partition()))
-                .allMatch(partition -> ids(partition.replicas()).equals(replicas)
-                    && ids(partition.isr()).containsAll(replicas)))
-            .orElse(false);
+    /** The partitions that have exactly these replicas, all in sync. */
+    List<Integer> partitionsOn(String topic, List<Integer> replicas) throws InterruptedException, ExecutionException {
+        return describe(Set.of(topic)).orElse(List.of()).stream()
+            .flatMap(description -> description.partitions().stream())
+            .filter(each -> ids(each.replicas()).equals(replicas) && ids(each.isr()).containsAll(replicas))
+            .map(TopicPartitionInfo::partition)
+            .toList();
     }
 
     /** A rate of 0 means no throttle. */

@@ -22,7 +22,8 @@ final class WarmUp {
 
     /** Writes to the first partitions of the warm-up topic, and reads them back. */
     static void run(String bootstrap, int count) throws InterruptedException, ExecutionException {
-        List<TopicPartition> partitions = IntStream.range(0, count).mapToObj(i -> new TopicPartition(TOPIC, i)).toList();
+        List<TopicPartition> partitions =
+            IntStream.range(0, count).mapToObj(i -> new TopicPartition(TOPIC, i)).toList();
         Map<String, Object> settings = Map.of("bootstrap.servers", bootstrap, "fetch.max.wait.ms", 10);
         ByteArraySerializer serializer = new ByteArraySerializer();
         try (Producer<byte[], byte[]> producer = new KafkaProducer<>(settings, serializer, serializer)) {
