@@ -43,6 +43,12 @@ pub(super) fn assess(config: &Config, run: &mut Assessment) {
         run.unchecked(&["latency_p50_ns", "latency_p99_ns"], "no latency was measured");
     }
     warn_of_restart_loop(run);
+    if status != JobStatus::Finished {
+        run.warn_of("slots_missing_max", "task slots were missing");
+    }
+    if run.metric("task_exceptions") < run.metric("task_exceptions_planned_max") {
+        run.warn("a `fail_at` time had no effect, because its task was not running");
+    }
     run.scheduled("savepoints", config.savepoints.iter().copied());
     run.warn_of("late_records", late_warning(graph));
     run.warn_of("results_missing", "results missing");

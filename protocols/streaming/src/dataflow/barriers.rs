@@ -23,7 +23,9 @@ use rehearsal_sim::time::{LocalTime, Span};
 
 use super::message::Snapshot;
 use super::operator::{Out, State};
+use super::options::Options;
 use super::record::{Barrier, Born, Buffer, Mark};
+use super::region::after;
 use super::task::{Busy, Task};
 use super::{Bug, Event, Fx, Mode, Timer};
 use crate::windowing::EventTime;
@@ -40,7 +42,7 @@ pub struct Barriers {
     /// A snapshot for which barriers overtook records, while some of them are still to come.
     recording: Option<Taken>,
     /// Snapshots for the worker to keep.
-    pub(super) taken: Vec<Taken>,
+    taken: Vec<Taken>,
 }
 
 /// A task's part of a checkpoint.
@@ -50,12 +52,24 @@ pub struct Taken {
     pub(super) snapshot: Snapshot,
     /// Of a sink: up to where the world outside has to have heard it, before the snapshot is worth anything.
     pub(super) flushed: u64,
+    /// When the synchronous phase ends, and the upload can begin.
+    copied: LocalTime,
 }
 
 impl Barriers {
     /// The newest checkpoint that it knows of.
     pub(super) fn newest(&self) -> u64 {
         self.newest
+    }
+
+    /// Removes the snapshots whose synchronous phase has ended.
+    pub(super) fn copied(&mut self, now: LocalTime) -> Vec<Taken> {
+        self.taken.extract_if(.., |taken| taken.copied <= now).collect()
+    }
+
+    /// When the next synchronous phase ends.
+    pub(super) fn next_copied(&self) -> Option<LocalTime> {
+        self.taken.iter().map(|taken| taken.copied).min()
     }
 }
 
@@ -166,11 +180,21 @@ impl Task {
         }
         self.barriers.newest = self.barriers.newest.max(barrier.checkpoint);
         self.barriers.taken.push(taken);
-        let copying = fx.config().checkpointing.copying;
-        if copying > Span::ZERO && self.busy.is_none() {
-            self.busy = Some(Busy::Copying);
-            fx.arm(Timer::Work(self.id), copying);
+    }
+
+    /// Pauses the task for a snapshot's synchronous phase, and returns when that ends.
+    fn copy(&mut self, fx: &mut Fx<'_>) -> LocalTime {
+        let name = &fx.config().graph(self.of.savepoints).step(self.id).name;
+        let own = Options::of(fx).task(name).copying;
+        let (copying, now) = (own.unwrap_or(fx.config().checkpointing.copying), fx.now());
+        if copying == Span::ZERO {
+            return now;
         }
+        self.copied = after(self.copied.max(now), copying);
+        self.busy_until = after(self.busy_until.max(now), copying);
+        self.busy.get_or_insert(Busy::Copying);
+        fx.arm(Timer::Work(self.id), self.busy_until.since(now));
+        self.copied
     }
 
     /// What a batch adds up to is told at its end.
@@ -206,7 +230,7 @@ impl Task {
             waiting: vec![Vec::new(); self.inputs.len()],
             unsent,
         };
-        Taken { checkpoint: barrier.checkpoint, snapshot, flushed }
+        Taken { checkpoint: barrier.checkpoint, snapshot, flushed, copied: self.copy(fx) }
     }
 
     /// A copy of the state.

@@ -1,15 +1,17 @@
 //! Channels: what one task hands on to another, in order, once, and never more than fits.
 //!
-//! A receiver has room for a number of buffers (*credits*); a sender that has used them up waits, and so
-//! does whoever sends to it: backpressure. Buffers are numbered, because networks lose, double and
-//! reorder them; what is not acknowledged in time is sent again, as TCP would.
+//! A receiver has room for a number of buffers (*credits*), and the sender for some more. A sender whose buffers
+//! are full waits, and so does whoever sends to it: backpressure. Messages are numbered, because networks lose,
+//! duplicate and reorder them. What is not acknowledged in time is sent again, as TCP would.
 
 use std::collections::VecDeque;
 
 use rehearsal_sim::sorted::SortedMap;
-use rehearsal_sim::time::LocalTime;
+use rehearsal_sim::time::{LocalTime, Span};
 
+use super::buffers::{Capacity, Usage};
 use super::record::{Barrier, Books, Born, Buffer, Mark, Record};
+use super::retry::Retry;
 
 /// The sender's end.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -22,13 +24,18 @@ pub struct Outgoing {
     /// Buffers that are not acknowledged, with the number of the first.
     kept: VecDeque<Buffer>,
     first: u64,
-    /// The first that was not sent yet, and the first for which there is no credit.
+    /// The first that was not sent yet.
     next: u64,
-    limit: u64,
+    /// The receiver's credit limit is this far ahead of what it has consumed.
+    credits: u64,
+    usage: Usage,
+    /// How many records `open` may have, and whether they continue the last network buffer.
+    fits: usize,
+    continues: bool,
     /// A barrier that overtook: it needs no credit.
     urgent: Option<u64>,
     /// Since when the receiver owes an answer: it begins anew with every answer that brings news (RFC 6298).
-    owed_since: LocalTime,
+    retry: Retry,
     /// Everything before this may be lost: it was on its way when nobody answered in time.
     doubtful: u64,
     /// Whether the first buffer is to be sent again at once: the one before it had been lost.
@@ -38,13 +45,32 @@ pub struct Outgoing {
 }
 
 impl Outgoing {
-    pub(super) fn new(credits: u64, sent: Books) -> Outgoing {
-        Outgoing { limit: credits, sent, ..Outgoing::default() }
+    pub(super) fn new(capacity: Capacity, credits: u64, sent: Books) -> Outgoing {
+        Outgoing { usage: Usage::new(capacity), credits, sent, ..Outgoing::default() }
     }
 
-    /// Whether the task may go on: what it produced before is on its way.
+    /// The network buffers that the sender holds.
+    pub(super) fn held(&self) -> usize {
+        self.usage.held() + usize::from(self.is_open() && !self.continues)
+    }
+
+    /// Whether the sender can begin another buffer for this channel.
     pub(super) fn has_room(&self) -> bool {
-        self.next == self.end()
+        self.held() < self.usage.capacity.sender
+    }
+
+    /// How many records may follow before the sender must check for room again. `spare` buffers are
+    /// left in its pool.
+    pub(super) fn burst(&self, spare: usize) -> usize {
+        let Capacity { records, sender, .. } = self.usage.capacity;
+        let space = match self.is_open() {
+            true => self.fits - self.open.len(),
+            false => self.usage.space(self.next).unwrap_or(0),
+        };
+        match spare.min(sender.saturating_sub(self.held())) {
+            0 | 1 => space + 1,
+            free => (free - 1).saturating_mul(records),
+        }
     }
 
     /// Whether the receiver has everything.
@@ -64,10 +90,10 @@ impl Outgoing {
 
     /// Adds a record; a full buffer is closed.
     #[inline]
-    pub(super) fn push(&mut self, record: Record, full: usize) {
+    pub(super) fn push(&mut self, record: Record) {
         self.enter();
         self.open.push(record);
-        if self.open.len() >= full {
+        if self.open.len() >= self.fits {
             self.close(None);
         }
     }
@@ -75,18 +101,23 @@ impl Outgoing {
     /// A record follows that came of what the task is working on.
     #[inline]
     fn enter(&mut self) {
-        self.born = if self.open.is_empty() { self.cause } else { self.born.with(self.cause) };
+        if self.is_open() {
+            self.born = self.born.with(self.cause);
+        } else {
+            let space = self.usage.space(self.next).filter(|space| *space > 0);
+            (self.born, self.continues) = (self.cause, space.is_some());
+            self.fits = space.unwrap_or(self.usage.capacity.records);
+        }
     }
 
     /// Adds records.
-    pub(super) fn extend(&mut self, mut records: &[Record], full: usize) {
+    pub(super) fn extend(&mut self, mut records: &[Record]) {
         while !records.is_empty() {
-            let fits = full.saturating_sub(self.open.len()).clamp(1, records.len());
-            let (now, later) = records.split_at(fits);
             self.enter();
+            let (now, later) = records.split_at(records.len().min(self.fits - self.open.len()));
             self.open.extend_from_slice(now);
             records = later;
-            if self.open.len() >= full {
+            if self.open.len() >= self.fits {
                 self.close(None);
             }
         }
@@ -102,13 +133,18 @@ impl Outgoing {
         if !self.open.is_empty() || mark.is_some() {
             let born = if self.open.is_empty() { self.cause } else { self.born };
             let records = std::mem::take(&mut self.open);
-            self.kept.push_back(Buffer::new(records, mark, born));
+            self.enqueue(Buffer::new(records, mark, born));
         }
+    }
+
+    fn enqueue(&mut self, buffer: Buffer) {
+        self.usage.add(self.end(), &buffer, self.next);
+        self.kept.push_back(buffer);
     }
 
     /// Puts back what was on its way when a snapshot was taken.
     pub(super) fn restore(&mut self, unsent: &[Buffer]) {
-        self.kept.extend(unsent.iter().cloned());
+        unsent.iter().for_each(|buffer| self.enqueue(buffer.clone()));
     }
 
     /// Puts a barrier before everything that was not sent yet, and gives that back: it belongs to the snapshot.
@@ -119,6 +155,7 @@ impl Outgoing {
         let unsent = self.kept.range(place..).filter_map(Buffer::without_barrier).collect();
         let barrier = Buffer::new(Vec::new(), Some(Mark::Barrier(barrier)), self.cause);
         self.kept.insert(place, barrier);
+        self.usage.shift(self.next);
         self.urgent = Some(self.next);
         (unsent, self.next + 1)
     }
@@ -131,17 +168,17 @@ impl Outgoing {
     /// The next buffer for which there is credit, and its number.
     pub(super) fn send(&mut self, now: LocalTime) -> Option<(u64, Buffer)> {
         if std::mem::take(&mut self.is_due) {
-            self.owed_since = now;
+            self.retry = Retry::sent(now);
             return Some((self.first, self.kept[0].clone()));
         }
-        let may = self.next < self.limit || self.urgent == Some(self.next);
+        let may = self.usage.has_credit(self.next) || self.urgent == Some(self.next);
         (may && self.next < self.end()).then(|| self.advance(now))
     }
 
     fn advance(&mut self, now: LocalTime) -> (u64, Buffer) {
         let (number, buffer) = (self.next, self.kept[self.place(self.next)].clone());
         if self.first == self.next {
-            self.owed_since = now;
+            self.retry = Retry::sent(now);
         }
         self.next += 1;
         self.sent.enter(&buffer);
@@ -155,29 +192,35 @@ impl Outgoing {
     /// The receiver has everything before `heard`, and room for everything before `limit`.
     pub(super) fn acknowledge(&mut self, now: LocalTime, heard: u64, limit: u64) {
         assert!(heard <= self.next, "{heard} acknowledged, but only {} sent", self.next);
-        if self.first < heard {
+        if self.first < heard || self.first == self.next {
             // As TCP does after a timeout (RFC 6582): whoever has heard what was sent again, and nothing of what
             // came after it, lacks that as well.
-            self.is_due = heard < self.doubtful;
-            self.owed_since = now;
+            self.is_due = self.first < heard && heard < self.doubtful;
+            self.retry = Retry::sent(now);
         }
         while self.first < heard {
             self.kept.pop_front();
             self.first += 1;
         }
-        self.limit = self.limit.max(limit);
+        self.usage.free(limit.saturating_sub(self.credits));
     }
 
-    /// What to send again when the receiver owes an answer since `before`: the first buffer without one, or one
-    /// for which there is no credit, because the news of it may be lost (TCP's window probe).
-    pub(super) fn again(&mut self, before: LocalTime, now: LocalTime) -> Option<(u64, Buffer)> {
-        if self.first == self.end() || self.owed_since > before {
+    /// What to send after a timeout, which doubles from `first` to `most`: the oldest unacknowledged
+    /// message, or an empty duplicate that asks for credit that may be lost (TCP's window probe).
+    pub(super) fn again(
+        &mut self,
+        now: LocalTime,
+        first: Span,
+        most: Span,
+    ) -> Option<(u64, Buffer)> {
+        let is_waiting = self.first < self.end() || self.usage.held() > 0;
+        if self.next == 0 || !is_waiting || !self.retry.fires(now, first, most) {
             return None;
         }
         if self.first == self.next {
-            return Some(self.advance(now));
+            return Some((self.first - 1, Buffer::new(Vec::new(), None, Born::default())));
         }
-        (self.owed_since, self.doubtful) = (now, self.next);
+        self.doubtful = self.next;
         Some((self.first, self.kept[0].clone()))
     }
 }
@@ -285,11 +328,44 @@ mod tests {
     use super::*;
     use crate::windowing::EventTime;
 
+    fn sender(records: usize, credits: u64) -> Outgoing {
+        let capacity = Capacity { records, sender: 2, receiver: credits.try_into().unwrap() };
+        Outgoing::new(capacity, credits, Books::default())
+    }
+
+    #[test]
+    fn a_timeout_sends_no_records_without_credit() {
+        let (mut sender, mut receiver) = (sender(1, 1), Incoming::default());
+        (0..3).for_each(|key| sender.push(Record { key, value: 1, time: EventTime(0) }));
+        let mut next = sender.send(LocalTime(0));
+        for now in (1..50).map(LocalTime) {
+            let (number, buffer) = next.expect("the sender keeps probing");
+            receiver.take(number, buffer, |_| {});
+            let (heard, limit) = receiver.news(1).expect("a probe is answered");
+            sender.acknowledge(now, heard, limit);
+            next = sender.send(now).or(sender.again(now, Span::ZERO, Span::ZERO));
+        }
+        assert_eq!((receiver.len(), sender.held()), (1, 2));
+    }
+
+    #[test]
+    fn flushes_and_watermarks_share_a_buffer_while_it_waits_for_credit() {
+        let mut sender = sender(10, 1);
+        for key in 0..11 {
+            sender.push(Record { key, value: 1, time: EventTime(0) });
+            sender.close(Some(Mark::Watermark(EventTime(0))));
+            while sender.send(LocalTime(0)).is_some() {}
+        }
+        assert_eq!((sender.sent.records, sender.held()), (1, 1));
+        sender.push(Record { key: 11, value: 1, time: EventTime(0) });
+        assert!(!sender.has_room());
+    }
+
     #[test]
     fn buffers_arrive_once_and_in_order_and_never_more_than_fit() {
         let record = |key| Record { key, value: 1, time: EventTime(0) };
-        let (mut sender, mut receiver) = (Outgoing::new(2, Books::default()), Incoming::default());
-        (0..8).for_each(|key| sender.push(record(key), 2));
+        let (mut sender, mut receiver) = (sender(2, 2), Incoming::default());
+        (0..8).for_each(|key| sender.push(record(key)));
         let now = LocalTime(0);
         let first = sender.send(now).unwrap();
         let second = sender.send(now).unwrap();
@@ -297,7 +373,7 @@ mod tests {
         receiver.take(second.0, second.1.clone(), |_| {});
         assert!(!receiver.is_ready(), "the first is missing");
         assert_eq!(receiver.credit(2), (0, 2));
-        let (again, _) = sender.again(now, now).unwrap();
+        let (again, _) = sender.again(now, Span::ZERO, Span::ZERO).unwrap();
         assert_eq!(again, 0);
         receiver.take(first.0, first.1, |_| {});
         receiver.take(second.0, second.1, |_| {});
@@ -313,11 +389,11 @@ mod tests {
     #[test]
     fn what_was_lost_follows_at_once() {
         let record = |key| Record { key, value: 1, time: EventTime(0) };
-        let (mut sender, now) = (Outgoing::new(20, Books::default()), LocalTime(0));
-        (0..10).for_each(|key| sender.push(record(key), 1));
+        let (mut sender, now) = (sender(1, 20), LocalTime(0));
+        (0..10).for_each(|key| sender.push(record(key)));
         while sender.send(now).is_some() {}
         let mut receiver = Incoming::default();
-        let mut next = sender.again(now, now);
+        let mut next = sender.again(now, Span::ZERO, Span::ZERO);
         for number in 0..10 {
             let (heard, buffer) = next.expect("there is more");
             assert_eq!(heard, number);
@@ -333,20 +409,20 @@ mod tests {
     #[test]
     fn what_was_lost_is_sent_again_though_more_follows() {
         let record = |key| Record { key, value: 1, time: EventTime(0) };
-        let mut sender = Outgoing::new(20, Books::default());
+        let mut sender = sender(1, 20);
         for at in 0..10 {
-            sender.push(record(at), 1);
+            sender.push(record(at));
             assert_eq!(sender.send(LocalTime(at)).map(|(number, _)| number), Some(at));
         }
-        let again = sender.again(LocalTime(5), LocalTime(9)).map(|(number, _)| number);
+        let again = sender.again(LocalTime(9), Span(4), Span(4)).map(|(number, _)| number);
         assert_eq!(again, Some(0));
     }
 
     #[test]
     fn a_barrier_that_overtakes_needs_no_credit() {
         let record = |key| Record { key, value: 1, time: EventTime(0) };
-        let (mut sender, now) = (Outgoing::new(1, Books::default()), LocalTime(0));
-        (0..3).for_each(|key| sender.push(record(key), 1));
+        let (mut sender, now) = (sender(1, 1), LocalTime(0));
+        (0..3).for_each(|key| sender.push(record(key)));
         assert_eq!(sender.send(now).unwrap().0, 0);
         let barrier = Barrier { checkpoint: 7, is_savepoint: false, latest: EventTime(0) };
         let fed = sender.fed();

@@ -1,6 +1,7 @@
 //! The table `[dataflow]`.
 
 use rehearsal_protocols_common::limits;
+use rehearsal_sim::extension::Extension;
 use rehearsal_sim::protocol::{self, Remark};
 use rehearsal_sim::random::Stream;
 use rehearsal_sim::time::Span;
@@ -9,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::graph::Graph;
 use super::job::Operators;
+use super::options::Options;
 use super::{ignored, size, vary};
 
 /// Stream processing settings: the `[dataflow]` table. Defaults follow Flink 2.3 where it has an
@@ -20,7 +22,8 @@ pub struct Config {
     pub operators: Operators,
     /// Execution mode: streaming, micro-batch or batch. Default `streaming`.
     pub execution: Execution,
-    /// Task slots per worker. Each slot runs one task. Default 8.
+    /// Task slots per worker. Each slot runs one chain of tasks, or several with `slot_sharing`.
+    /// Default 8.
     #[schemars(range(min = 1))]
     pub slots: u32,
     /// Network buffer size, in records. At least 1. Default 1365, or 32 KiB (Flink 2.3,
@@ -31,26 +34,27 @@ pub struct Config {
     /// Maximum delay before a partly filled buffer is flushed. 0s flushes after every record.
     /// Default 100ms (Flink 2.3, `execution.buffer-timeout`).
     pub buffer_timeout: Span,
-    /// Receive buffers per channel, for credit-based flow control. A sender without credits is
-    /// backpressured. At least 1. Default 10 (Flink has 2 exclusive buffers per channel and 8
-    /// floating buffers).
+    /// The most network buffers at each end of a channel. Two belong to the channel, and the rest
+    /// are shared by the channels between a task and one operator. A task that has no free output
+    /// buffer is backpressured. At least 1. Default 10 (Flink 2.3).
     #[schemars(range(min = 1))]
     #[schemars(extend("x-requires" = { "execution": ["streaming"] }))]
     pub credits: u32,
-    /// Retransmission timeout for unacknowledged buffers. Default 200ms (TCP's minimum on Linux).
+    /// Retransmission timeout. Between Flink's processes, it doubles while a message stays
+    /// unacknowledged. Default 200ms (TCP's minimum on Linux).
     #[schemars(transform = limits::period)]
     pub resend: Span,
-    /// Interval between a worker's heartbeats to the coordinator. Default 10s (Flink 2.3).
+    /// Interval between the coordinator's heartbeat requests. Default 10s (Flink 2.3).
     #[schemars(transform = limits::period)]
     pub heartbeat: Span,
-    /// Time without a heartbeat before the coordinator considers a worker failed. Default 50s
-    /// (Flink 2.3).
+    /// Time without a heartbeat before the coordinator considers a worker lost, and before a worker
+    /// fails its tasks. Default 50s (Flink 2.3).
     pub heartbeat_timeout: Span,
-    /// Leader lease duration when there are several coordinators. A standby takes over when the
-    /// lease expires. Default 15s (Flink 2.3,
+    /// Leader lease duration with high availability. A standby or a restarted coordinator takes over
+    /// when the lease expires. Default 15s (Flink 2.3,
     /// `high-availability.kubernetes.leader-election.lease-duration`).
     #[schemars(transform = limits::period)]
-    #[schemars(extend("x-requires" = { "/cluster.coordinators": 2 }))]
+    #[schemars(extend("x-requires" = { "/cluster.coordinators": 2, "high_availability": true }))]
     pub lease: Span,
     /// Checkpoint interval, mode and limits.
     pub checkpointing: Checkpointing,
@@ -141,7 +145,8 @@ pub struct Checkpointing {
         "interval": true, "/dataflow.execution": ["micro_batch", "batch"]
     }))]
     pub max_concurrent: u32,
-    /// Consecutive checkpoint failures to tolerate before the job fails. Default 0 (Flink 2.3).
+    /// Consecutive expired or declined checkpoints to tolerate before the job restarts.
+    /// Default 0 (Flink 2.3).
     #[schemars(extend("x-requires" = [
         { "/dataflow.execution": { "not": ["micro_batch", "batch"] } }, { "interval": true }
     ]))]
@@ -216,7 +221,7 @@ pub enum Restart {
         #[serde(default = "second")]
         delay: Span,
     },
-    /// Restarts with exponential backoff, using a multiplier of 1.5 and 10% jitter.
+    /// Restarts with exponential backoff, using `backoff_multiplier` and 10% jitter.
     Exponential {
         /// Initial backoff. Default 1s (Flink 2.3).
         #[serde(default = "second")]
@@ -308,11 +313,15 @@ impl Default for Config {
     }
 }
 
-fn error(key: &'static str, message: &str, help: &str) -> Remark {
+pub(super) fn error(key: &'static str, message: &str, help: &str) -> Remark {
     Remark { is_error: true, key, message: message.to_owned(), help: help.to_owned() }
 }
 
 impl protocol::Config for Config {
+    fn extension() -> Option<Extension<Config>> {
+        Some(Extension::of::<Options>())
+    }
+
     fn review(&self, _: Span) -> Vec<Remark> {
         let graphs = match &self.operators.graphs {
             Ok(graphs) => graphs,
@@ -398,13 +407,15 @@ impl protocol::Config for Config {
         let (Ok(graphs), [workers, ..]) = (&self.operators.graphs, counts) else {
             return Vec::new();
         };
-        let tasks = graphs.iter().map(|graph| graph.tasks.len()).max().unwrap_or(0);
+        // No slot sharing helps with this. Other shortages appear in the run.
+        let operators = graphs.iter().flat_map(|graph| &graph.operators);
+        let tasks = operators.map(|step| step.parallelism).max().unwrap_or(0);
         if tasks <= workers.saturating_mul(self.slots) as usize {
             return Vec::new();
         }
         let slots = self.slots;
         let message = format!(
-            "the job has {tasks} tasks, but only {workers} workers with {slots} slots each"
+            "an operator has {tasks} tasks, but there are only {workers} workers with {slots} slots each"
         );
         vec![error("slots", &message, "increase `slots`, add workers, or reduce `parallelism`")]
     }

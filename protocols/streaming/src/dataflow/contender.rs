@@ -1,4 +1,4 @@
-//! Several coordinators: one leads, and the others stand by.
+//! High availability: one coordinator leads, and any others stand by.
 //!
 //! **Problem.** A coordinator that is down starts nothing again, and two that both believe to lead start everything
 //! twice. **Idea.** Whoever leads holds a *lease*, which runs out unless it is renewed. A store keeps it, and beside
@@ -21,10 +21,11 @@ use rehearsal_sim::time::{LocalTime, Span};
 
 use super::coordinator::Coordinator;
 use super::message::{Done, Message, Put};
+use super::options::Options;
 use super::worker::one_of;
 use super::{Bug, Fx, Kept, Role, Timer};
 
-/// A coordinator that is not the only one.
+/// A coordinator that needs a lease to lead.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Contender {
     /// The job, while it leads.
@@ -50,14 +51,20 @@ pub struct Known {
 /// Stored in place of a checkpoint number when the job fails permanently.
 pub(super) const JOB_FAILED: u64 = u64::MAX;
 
+/// Stored in place of a checkpoint number when the job finishes.
+pub(super) const JOB_FINISHED: u64 = u64::MAX - 1;
+
+/// Fires when a coordinator renews or requests the lease.
+const CLAIM: Timer = Timer::Resend;
+
 impl Known {
-    pub(super) fn has_failed(&self) -> bool {
-        matches!(self.complete, Some((JOB_FAILED, _)))
+    pub(super) fn has_ended(&self) -> bool {
+        matches!(self.complete, Some((JOB_FAILED | JOB_FINISHED, _)))
     }
 
     /// A checkpoint is complete.
     pub(super) fn complete(&mut self, checkpoint: u64, savepoints: usize, is_savepoint: bool) {
-        if self.has_failed() {
+        if self.has_ended() {
             return;
         }
         self.complete = Some((checkpoint, savepoints));
@@ -68,7 +75,9 @@ impl Known {
 impl Contender {
     pub(super) fn boot(fx: &mut Fx<'_>) -> Contender {
         let contender = Contender { leads: None, until: LocalTime(0), since: fx.now() };
-        contender.claim(fx);
+        if Options::is_highly_available(fx) {
+            contender.claim(fx);
+        }
         contender
     }
 
@@ -76,7 +85,7 @@ impl Contender {
     fn claim(&self, fx: &mut Fx<'_>) {
         let (asked, leads) = (fx.now(), self.leads.as_ref().and_then(|leads| leads.lease));
         fx.send(one_of(Role::Store, 0, fx), Message::Put(Put::Lease { asked, leads }));
-        fx.arm(Timer::Beat, Span(fx.config().lease.0 / 3));
+        fx.arm(CLAIM, Span(fx.config().lease.0 / 3));
     }
 
     pub(super) fn on_message(&mut self, from: NodeId, body: &Message, fx: &mut Fx<'_>) {
@@ -94,6 +103,7 @@ impl Contender {
                 let nothing = Known { salt: known.salt, ..Known::default() };
                 let known = mutant!(fx, Bug::SuccessorBeginsAnew, known, nothing);
                 self.leads = Some(Coordinator::begin(known, epoch - 1, Some(epoch), fx));
+                self.claim(fx);
             }
         } else if let Some(leads) = &mut self.leads {
             leads.on_message(from, body, fx);
@@ -118,16 +128,24 @@ impl Contender {
     pub(super) fn on_timer(&mut self, timer: Timer, fx: &mut Fx<'_>) {
         self.look(fx);
         match (timer, &mut self.leads) {
-            (Timer::Beat, _) => self.claim(fx),
+            (CLAIM, _) => self.claim(fx),
             (_, Some(leads)) => leads.on_timer(timer, fx),
             _ => {}
         }
     }
 
-    pub(super) fn on_refused(&mut self, to: NodeId, fx: &mut Fx<'_>) {
+    pub(super) fn on_refused(&mut self, to: NodeId, kind: usize, quote: u64, fx: &mut Fx<'_>) {
         self.look(fx);
         if let Some(leads) = &mut self.leads {
-            leads.on_refused(to, fx);
+            leads.on_refused(to, kind, quote, fx);
+        }
+    }
+
+    /// Releases the lease at a shutdown, so that a standby need not wait for it to expire.
+    pub(super) fn stop(&mut self, fx: &mut Fx<'_>) {
+        if let Some(epoch) = self.leads.as_ref().and_then(|leads| leads.lease) {
+            self.step_down(fx);
+            fx.send(one_of(Role::Store, 0, fx), Message::Cancel(epoch));
         }
     }
 
@@ -148,6 +166,14 @@ pub struct Lease {
     /// When it was renewed last; after a restart of the store nobody knows.
     since: Option<LocalTime>,
     known: Known,
+    /// Whether the holder has yet to renew it. It may not have received the grant.
+    is_unconfirmed: bool,
+    /// Whether it has expired or was released.
+    is_free: bool,
+    /// The latest candidate, the time of its request by its clock, and by the store's.
+    candidate: Option<(NodeId, LocalTime, LocalTime)>,
+    /// Whether a failed write has left the disk behind.
+    pub(super) is_dirty: bool,
 }
 
 impl Lease {
@@ -170,35 +196,76 @@ impl Lease {
         self.holder.map(|holder| Kept::Lease { holder, epoch, known })
     }
 
-    /// Keeps what coordinators ask for.
+    /// Handles a coordinator's request.
     pub(super) fn put(&mut self, from: NodeId, what: &Put, fx: &mut Fx<'_>) {
+        if std::mem::take(&mut self.is_dirty) {
+            self.kept().into_iter().for_each(|record| fx.append(record));
+        }
         match *what {
             Put::Lease { asked, leads } => self.claim(from, asked, leads, fx),
             _ => self.write(from, what, fx),
         }
     }
 
-    /// Somebody wants to lead.
+    /// Renews or grants the lease. A restarted holder is a new candidate, and waits like any other.
     fn claim(&mut self, from: NodeId, asked: LocalTime, leads: Option<u64>, fx: &mut Fx<'_>) {
-        let (now, is_holder) = (fx.now(), self.holder == Some(from));
+        let is_holder = self.holder == Some(from);
         if is_holder && asked <= self.asked {
-            return; // the network doubled it, or held it up
+            return; // a duplicate, or a delayed request
         }
-        if !is_holder || leads != Some(self.epoch) {
-            // The holder itself may begin anew at once: it says that it leads no more.
-            let since = *self.since.get_or_insert(now);
-            if self.holder.is_some() && !is_holder && now.since(since) < fx.config().lease {
-                return;
+        if is_holder && leads == Some(self.epoch) && !self.is_free {
+            self.is_unconfirmed = false;
+            self.extend(from, asked, fx);
+        } else if self.holder.is_none() || self.is_free || is_holder && self.is_unconfirmed {
+            self.grant(from, asked, fx);
+        } else {
+            self.candidate = Some((from, asked, fx.now()));
+            if self.since.is_none() {
+                self.since = Some(fx.now());
+                fx.arm(Timer::Beat, fx.config().lease);
             }
-            if self.holder.is_none() {
-                self.known.salt = fx.pick(u64::MAX);
-            }
-            (self.holder, self.epoch) = (Some(from), self.epoch + 1);
-            self.kept().into_iter().for_each(|record| fx.append(record));
         }
-        (self.since, self.asked) = (Some(now), asked);
+    }
+
+    fn grant(&mut self, to: NodeId, asked: LocalTime, fx: &mut Fx<'_>) {
+        if self.holder.is_none() {
+            self.known.salt = fx.pick(u64::MAX);
+        }
+        (self.holder, self.epoch) = (Some(to), self.epoch + 1);
+        (self.is_unconfirmed, self.is_free, self.candidate) = (true, false, None);
+        self.kept().into_iter().for_each(|record| fx.append(record));
+        self.extend(to, asked, fx);
+    }
+
+    fn extend(&mut self, holder: NodeId, asked: LocalTime, fx: &mut Fx<'_>) {
+        (self.since, self.asked) = (Some(fx.now()), asked);
         let (epoch, known) = (self.epoch, self.known);
-        fx.send_synced(from, Message::Kept(Done::Lease { asked, epoch, known }));
+        fx.send_synced(holder, Message::Kept(Done::Lease { asked, epoch, known }));
+        fx.arm(Timer::Beat, fx.config().lease);
+    }
+
+    /// The holder of the lease `epoch` has shut down.
+    pub(super) fn release(&mut self, epoch: u64, fx: &mut Fx<'_>) {
+        if epoch == self.epoch && !self.is_free {
+            self.expire(fx);
+        }
+    }
+
+    /// Passes the lease to a waiting candidate, as a watch in `ZooKeeper` does. Without one, the
+    /// workers learn that there is no leader.
+    pub(super) fn expire(&mut self, fx: &mut Fx<'_>) {
+        match self.candidate.take() {
+            Some((to, asked, at)) if fx.now().since(at).0 < fx.config().lease.0 / 2 => {
+                self.grant(to, asked, fx);
+            }
+            _ => {
+                self.is_free = true;
+                fx.disarm(Timer::Beat);
+                for worker in fx.all(Role::Worker) {
+                    fx.send(worker, Message::Cancel(Message::EVERYTHING));
+                }
+            }
+        }
     }
 
     /// A leader has a new checkpoint. One that leads no more is not heard.

@@ -130,11 +130,12 @@ pub enum Done {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[allow(missing_docs)] // of fields
 pub enum Message {
-    /// Coordinator to workers: who is there?
+    /// A new leader asks a worker to register.
     Hello,
-    /// A worker is there, in its so-manieth life.
+    /// From the coordinator, a heartbeat request with its term. From a worker, a registration or
+    /// heartbeat with its process ID.
     Here(u64),
-    /// Coordinator to workers: run these tasks.
+    /// Coordinator to workers: run these tasks. The worker echoes it as an acknowledgement.
     Deploy(Arc<Deployment>),
     /// The tasks of an attempt are there.
     Ready(u64),
@@ -142,9 +143,10 @@ pub enum Message {
     Go(u64),
     /// They have begun.
     Going(u64),
-    /// Coordinator to workers: stop the tasks of an attempt that failed, or with `u64::MAX` of all.
+    /// Coordinator to workers: cancel an attempt. The worker echoes it as an acknowledgement.
+    /// With `u64::MAX`, either side disconnects. To the store, it releases a lease.
     Cancel(u64),
-    /// Coordinator to workers: begin this checkpoint.
+    /// Coordinator to workers: begin this checkpoint. The worker echoes it as an acknowledgement.
     Trigger(Cut),
     /// A task's part of a checkpoint is safe.
     Saved { attempt: u64, checkpoint: u64, task: usize },
@@ -154,7 +156,8 @@ pub enum Message {
     Reached { attempt: u64, task: usize, watermark: EventTime },
     /// Up to where the slowest has.
     Slowest { attempt: u64, watermark: EventTime },
-    /// An attempt can not go on: a worker found another one down, or a task failed by itself.
+    /// A worker's tasks of an attempt have failed, or it has none. `by_itself` marks a failure that
+    /// neither a fault nor a planned exception explains.
     Lost { attempt: u64, by_itself: bool },
     /// A sink has heard the end of its stream, and has committed everything up to this checkpoint.
     Ended { attempt: u64, task: usize, committed: u64 },
@@ -166,13 +169,14 @@ pub enum Message {
     Put(Put),
     /// It is kept.
     Kept(Done),
-    /// The earlier one is not there any more: send the whole.
+    /// Store to worker: the base snapshot is gone, so send the whole. Worker to coordinator: the
+    /// task declines the checkpoint.
     Incomplete { checkpoint: u64, task: usize },
     /// What was kept?
     Get { checkpoint: u64, task: usize },
     /// This.
     Got { checkpoint: u64, task: usize, snapshot: Arc<Snapshot> },
-    /// Coordinator to stores: older checkpoints are not needed any more.
+    /// Coordinator to stores: discard older checkpoints. Store to worker: writing this one failed.
     Forget(u64),
     /// Coordinator to the world outside: the job is done, after so many savepoints; are its results right?
     Judge { salt: u64, savepoints: usize },
@@ -213,7 +217,7 @@ kinds!(Message {
 });
 
 impl Message {
-    /// In place of an attempt: the job is given up, and with it all of them.
+    /// In place of an attempt: the sender disconnects, which ends all attempts on the worker.
     pub(super) const EVERYTHING: u64 = u64::MAX;
 }
 
@@ -225,6 +229,16 @@ impl protocol::Message for Message {
                 snapshot.size()
             }
             _ => 64,
+        }
+    }
+
+    fn quote(&self) -> u64 {
+        match self {
+            Message::Deploy(of) => of.attempt,
+            Message::Go(attempt) | Message::Cancel(attempt) => *attempt,
+            Message::Trigger(cut) => cut.checkpoint,
+            Message::Credit { way, .. } => way.attempt,
+            _ => 0,
         }
     }
 

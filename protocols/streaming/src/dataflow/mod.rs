@@ -27,14 +27,16 @@
 //! the expected output. Based on Carbone et al., *Lightweight Asynchronous Snapshots for
 //! Distributed Dataflows*, 2015, and the Flink 2.3 documentation.
 //!
-//! [`contender`] elects a leader when there are several coordinators.
+//! [`contender`] elects a leader for high availability.
 //!
 //! Not modelled: data loss in external sinks.
 
 mod assessment;
 pub mod barriers;
+mod buffers;
 mod bugs;
 pub mod channel;
+mod checkpoints;
 pub mod config;
 pub mod contender;
 pub mod coordinator;
@@ -46,15 +48,21 @@ pub mod judge;
 pub mod keyed;
 pub mod message;
 pub mod operator;
+mod options;
 pub mod oracle;
 pub mod outlet;
 mod picture;
 pub mod record;
 mod region;
+mod registry;
 pub mod restarts;
 pub mod restore;
+mod retry;
+mod scheduler;
 mod service;
+mod session;
 mod size;
+mod slots;
 pub mod source;
 pub mod store;
 pub mod task;
@@ -267,6 +275,7 @@ kinds!(Event { Deployed, Restored, Snapshot, Complete, Passed, Late, Failed, Jud
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Kept {
     /// A coordinator: the job began; this makes its logs other than those of other seeds.
+    /// A worker: a signal ended the process with this ID.
     Begun(u64),
     /// A coordinator: this checkpoint is complete.
     Complete {
@@ -330,7 +339,12 @@ impl Protocol for Dataflow {
         "jobs_judged",
         "checkpoints",
         "checkpoints_expired",
+        "checkpoints_declined",
+        "checkpoint_triggers_failed",
         "checkpoint_ms_max",
+        "task_exceptions",
+        "poison_records_read",
+        "slots_missing_max",
         "savepoints",
         "records_read",
         "late_records",
@@ -400,10 +414,8 @@ impl Protocol for Dataflow {
     fn boot(boot: Boot<'_, Dataflow>, fx: &mut Fx<'_>) -> Dataflow {
         let Some(records) = disk::restore(boot.disk, fx) else { return Dataflow::Damaged };
         match boot.role {
-            Role::Worker => Dataflow::Worker(Worker::boot(fx)),
-            Role::Coordinator if fx.all(Role::Coordinator).nth(1).is_some() => {
-                Dataflow::Contender(Contender::boot(fx))
-            }
+            Role::Worker => Dataflow::Worker(Worker::boot(&records, fx)),
+            Role::Coordinator if needs_lease(fx) => Dataflow::Contender(Contender::boot(fx)),
             Role::Coordinator => Dataflow::Coordinator(Coordinator::boot(&records, fx)),
             Role::Store => Dataflow::Store(Store::boot(&records)),
             Role::Outlet => Dataflow::Outlet(Outlet::boot(&records, fx.config())),
@@ -414,20 +426,24 @@ impl Protocol for Dataflow {
     fn step(&mut self, input: Input<Dataflow>, fx: &mut Fx<'_>) {
         match (self, input) {
             (Dataflow::Damaged, _) => {}
+            (Dataflow::Store(store), Input::WriteFailed { .. }) => store.on_write_failed(fx),
+            (Dataflow::Store(store), Input::Timer(timer)) => store.on_timer(timer, fx),
             (_, Input::WriteFailed { .. }) => fx.exit("the disk refused a write"),
             (Dataflow::Worker(worker), Input::Message { from, body }) => {
                 worker.on_message(from, body, fx);
             }
             (Dataflow::Worker(worker), Input::Timer(timer)) => worker.on_timer(timer, fx),
-            (Dataflow::Worker(worker), Input::Refused { to, .. }) => worker.on_refused(to, fx),
+            (Dataflow::Worker(worker), Input::Refused { kind, quote, .. }) => {
+                worker.on_refused(kind, quote, fx)
+            }
             (Dataflow::Coordinator(coordinator), Input::Message { from, body }) => {
                 coordinator.on_message(from, &body, fx);
             }
             (Dataflow::Coordinator(coordinator), Input::Timer(timer)) => {
                 coordinator.on_timer(timer, fx);
             }
-            (Dataflow::Coordinator(coordinator), Input::Refused { to, .. }) => {
-                coordinator.on_refused(to, fx);
+            (Dataflow::Coordinator(coordinator), Input::Refused { to, kind, quote }) => {
+                coordinator.on_refused(to, kind, quote, fx);
             }
             (Dataflow::Contender(contender), Input::Message { from, body }) => {
                 contender.on_message(from, &body, fx);
@@ -435,8 +451,8 @@ impl Protocol for Dataflow {
             (Dataflow::Contender(contender), Input::Timer(timer)) => {
                 contender.on_timer(timer, fx);
             }
-            (Dataflow::Contender(contender), Input::Refused { to, .. }) => {
-                contender.on_refused(to, fx);
+            (Dataflow::Contender(contender), Input::Refused { to, kind, quote }) => {
+                contender.on_refused(to, kind, quote, fx);
             }
             (Dataflow::Store(store), Input::Message { from, body }) => {
                 store.on_message(from, body, fx);
@@ -467,6 +483,33 @@ impl Protocol for Dataflow {
         }
     }
 
+    fn stop(&mut self, fx: &mut Fx<'_>) {
+        match self {
+            Dataflow::Worker(_) => worker::tell(&Message::Cancel(Message::EVERYTHING), fx),
+            Dataflow::Coordinator(coordinator) => coordinator.stop(fx),
+            Dataflow::Contender(contender) => contender.stop(fx),
+            _ => {}
+        }
+        fx.exit("SIGTERM");
+    }
+
+    fn is_healthy(&self) -> bool {
+        match self {
+            Dataflow::Worker(worker) => worker.is_healthy(),
+            Dataflow::Coordinator(coordinator) => coordinator.is_healthy(),
+            Dataflow::Contender(contender) => contender.leads.iter().all(Coordinator::is_healthy),
+            Dataflow::Damaged => false,
+            _ => true,
+        }
+    }
+
+    fn page_cache(&self) -> Vec<Kept> {
+        match self {
+            Dataflow::Worker(worker) => vec![worker.session.exit_record()],
+            _ => Vec::new(),
+        }
+    }
+
     fn standing(&self) -> Standing {
         match self {
             Dataflow::Coordinator(coordinator) => coordinator.standing(),
@@ -494,6 +537,14 @@ impl Protocol for Dataflow {
             Dataflow::Damaged => {}
         }
     }
+}
+
+/// Whether a coordinator leads only with a lease. A highly available coordinator without a store
+/// recovers from its own disk instead.
+fn needs_lease(fx: &Fx<'_>) -> bool {
+    let has_store = fx.all(Role::Store).next().is_some();
+    let is_first = fx.all(Role::Coordinator).next() == Some(fx.me());
+    !is_first || has_store && options::Options::is_highly_available(fx)
 }
 
 fn ask(lookup: Lookup, fx: &mut Fx<'_>) {

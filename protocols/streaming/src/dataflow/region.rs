@@ -1,52 +1,52 @@
-//! What a coordinator knows of the parts of its job, and of checkpoints under way.
+//! The states of a job's failover regions, as the coordinator tracks them.
 
 use std::sync::Arc;
 
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::SortedSet;
-use rehearsal_sim::time::LocalTime;
+use rehearsal_sim::time::{LocalTime, Span};
 
-use super::graph::Graph;
-use super::message::{Cut, Deployment};
+use super::message::Deployment;
 
 /// A part of the job that starts and fails together.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Region {
-    /// Waits for workers.
+    /// Has waited for slots since this time.
     Gathering(LocalTime),
-    /// Waits until the tasks are there, and then until they have begun.
-    Deploying { of: Arc<Deployment>, is_going: bool, waiting: SortedSet<NodeId> },
+    /// Waits until the tasks have restored their state, and then until they have begun.
+    Deploying { of: Arc<Deployment>, is_going: bool, waiting: SortedSet<NodeId>, deploy: Rpc },
     /// Runs.
     Running(Arc<Deployment>),
-    /// Waits before it starts again.
-    Backing,
+    /// Waits for the restart delay, and for the cancellation of the failed attempt.
+    Backing { attempt: u64, until: LocalTime, cancel: Rpc },
 }
 
 impl Region {
     pub(super) fn deployment(&self) -> Option<&Arc<Deployment>> {
         match self {
             Region::Deploying { of, .. } | Region::Running(of) => Some(of),
-            Region::Gathering(_) | Region::Backing => None,
+            Region::Gathering(_) | Region::Backing { .. } => None,
         }
     }
 }
 
-/// A checkpoint under way.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Pending {
-    pub(super) cut: Cut,
-    pub(super) since: LocalTime,
-    /// Tasks that have not saved their part.
-    pub(super) missing: SortedSet<usize>,
+/// An RPC to several workers.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct Rpc {
+    pub(super) unanswered: SortedSet<NodeId>,
+    pub(super) timeout: LocalTime,
 }
 
-/// Who does the work of a region's tasks.
-pub(super) fn workers_of<'a>(
-    graph: &'a Graph,
-    of: &'a Deployment,
-) -> impl Iterator<Item = NodeId> + use<'a> {
-    let tasks = graph.tasks.iter().zip(of.workers.iter());
-    tasks.filter(|(task, _)| task.region == of.region).map(|(_, worker)| *worker)
+impl Rpc {
+    /// When it times out, unless all workers have answered.
+    pub(super) fn deadline(&self) -> Option<LocalTime> {
+        (!self.unanswered.is_empty()).then_some(self.timeout)
+    }
+}
+
+/// The time `span` after `time`, or the end of time.
+pub(super) fn after(time: LocalTime, span: Span) -> LocalTime {
+    LocalTime(time.0.saturating_add(span.0))
 }
 
 /// What a recovery is to, in pictures.

@@ -4,6 +4,7 @@ use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::time::{LocalTime, Span, SpanRange};
 
 use super::config::Restart;
+use super::region::after;
 
 /// This many restarts without a checkpoint or commit between them are a restart loop.
 const LOOP: i64 = 3;
@@ -27,12 +28,20 @@ pub struct Restarts {
     since: LocalTime,
     /// When it failed lately.
     failures: Vec<LocalTime>,
+    /// The time of the latest exponential restart, which may lie ahead.
+    next_restart: Option<LocalTime>,
 }
 
 impl Restarts {
     #[doc(hidden)]
     pub fn new(now: LocalTime) -> Restarts {
-        Restarts { count: 0, waited: Span::ZERO, since: now, failures: Vec::new() }
+        Restarts {
+            count: 0,
+            waited: Span::ZERO,
+            since: now,
+            failures: Vec::new(),
+            next_restart: None,
+        }
     }
 
     /// The job runs.
@@ -65,6 +74,34 @@ impl Restarts {
             }
         }
     }
+
+    /// The rest of the exponential backoff in progress. A failure during it joins that restart.
+    pub(super) fn pending_delay(&self, now: LocalTime) -> Option<Span> {
+        self.next_restart.filter(|restart| now < *restart).map(|restart| restart.since(now))
+    }
+
+    /// Like [`Restarts::fail`], with a multiplier and with the jitter applied. `pick(n)` returns a
+    /// random number below `n`.
+    pub(super) fn delay(
+        &mut self,
+        strategy: &Restart,
+        multiplier: f64,
+        now: LocalTime,
+        pick: impl FnOnce(u64) -> u64,
+    ) -> Option<Span> {
+        let Restart::Exponential { first, most, reset } = *strategy else {
+            return self.fail(strategy, now).map(|delay| delay.lo);
+        };
+        let is_first = self.next_restart.is_none_or(|restart| now.since(restart) >= reset);
+        #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)] // it saturates
+        let longer = Span((self.waited.0 as f64 * multiplier) as u64);
+        self.waited = if is_first { first } else { longer };
+        let jitter = self.waited.0 / 10;
+        let drawn = Span((self.waited.0 - jitter).saturating_add(pick(2 * jitter + 1)));
+        let delay = drawn.min(most).max(first);
+        self.next_restart = Some(after(now, delay));
+        Some(delay)
+    }
 }
 
 #[cfg(test)]
@@ -81,6 +118,19 @@ mod tests {
             Some((span.lo.0 + span.hi.0) / 2_000_000)
         };
         failures.iter().map(&mut wait).collect()
+    }
+
+    #[test]
+    fn exponential_delays_follow_the_multiplier_within_their_bounds() {
+        let (second, at) = (Span::secs(1), |seconds| LocalTime(Span::secs(seconds).0));
+        let strategy =
+            Restart::Exponential { first: second, most: second * 20, reset: second * 60 };
+        let mut restarts = Restarts::new(at(0));
+        let mut shortest = |now| restarts.delay(&strategy, 3.0, at(now), |_| 0).unwrap().0;
+        let delays = [0, 30, 60, 90, 200].map(|now| shortest(now) / 1_000_000);
+        assert_eq!(delays, [1000, 2700, 8100, 20_000, 1000]);
+        assert_eq!(restarts.pending_delay(at(200)), Some(second));
+        assert_eq!(restarts.pending_delay(at(201)), None);
     }
 
     #[test]

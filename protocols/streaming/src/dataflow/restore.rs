@@ -3,10 +3,12 @@
 
 use std::sync::Arc;
 
+use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::SortedMap;
 
 use super::graph::{Action, group_of, task_of};
 use super::message::{Deployment, Message, Snapshot};
+use super::registry::Process;
 use super::task::Task;
 use super::worker::{Worker, one_of, tell};
 use super::{Fx, Role};
@@ -21,41 +23,49 @@ pub struct Restore {
 }
 
 impl Worker {
-    /// Gives up what ran here of a region, and sets up the tasks of a new attempt.
-    pub(super) fn deploy(&mut self, of: &Arc<Deployment>, fx: &mut Fx<'_>) {
-        if of.lives.get(&fx.me()) != Some(&fx.incarnation()) {
-            return; // what it had of this attempt before it crashed is gone
+    /// Acknowledges a deployment, and sets up its tasks in place of the region's earlier ones.
+    pub(super) fn deploy(&mut self, from: NodeId, of: &Arc<Deployment>, fx: &mut Fx<'_>) {
+        fx.send(from, Message::Deploy(of.clone()));
+        let is_new = self.deployments.get(&of.region).is_none_or(|old| old.attempt < of.attempt);
+        // A deployment to an earlier process of this node fails.
+        if of.uses(Process { node: fx.me(), life: self.session.life })
+            && is_new
+            && self.follow(from, of.attempt >> 32, fx)
+        {
+            self.set_up(of, fx);
         }
+        if self.hosts(of.attempt) {
+            self.ready(of.attempt, fx);
+        } else {
+            fx.send(from, Message::Lost { attempt: of.attempt, by_itself: false });
+        }
+    }
+
+    fn set_up(&mut self, of: &Arc<Deployment>, fx: &mut Fx<'_>) {
         // After a savepoint the job has other tasks.
         if self.deployments.values().any(|known| known.savepoints > of.savepoints) {
             return;
         }
         self.deployments.retain(|_, known| known.savepoints == of.savepoints);
         self.give_up(|known| known.savepoints < of.savepoints, fx);
-        self.fetching.retain(|_, restore| restore.of.savepoints == of.savepoints);
-        let known = self.deployments.get(&of.region).map_or(0, |known| known.attempt);
-        if of.attempt > known {
-            self.give_up(|known| known.region == of.region, fx);
-            self.fetching.retain(|_, restore| restore.of.region != of.region);
-            self.deployments.insert(of.region, of.clone());
-            let tasks = fx.config().graph(of.savepoints).tasks.iter().zip(of.workers.iter());
-            let mine = tasks
-                .enumerate()
-                .filter(|(_, (task, worker))| task.region == of.region && **worker == fx.me());
-            let mine: Vec<usize> = mine.map(|(id, _)| id).collect();
-            for id in mine {
-                match of.restore {
-                    None => self.begin(id, of.clone(), None, fx),
-                    Some((checkpoint, savepoints)) => {
-                        let snapshots = needed(id, of, savepoints, fx);
-                        let restore = Restore { of: of.clone(), checkpoint, snapshots };
-                        self.fetching.insert(id, restore);
-                    }
+        self.give_up(|known| known.region == of.region, fx);
+        self.deployments.insert(of.region, of.clone());
+        let tasks = fx.config().graph(of.savepoints).tasks.iter().zip(of.workers.iter());
+        let mine = tasks
+            .enumerate()
+            .filter(|(_, (task, worker))| task.region == of.region && **worker == fx.me());
+        let mine: Vec<usize> = mine.map(|(id, _)| id).collect();
+        for id in mine {
+            match of.restore {
+                None => self.begin(id, of.clone(), None, fx),
+                Some((checkpoint, savepoints)) => {
+                    let snapshots = needed(id, of, savepoints, fx);
+                    let restore = Restore { of: of.clone(), checkpoint, snapshots };
+                    self.fetching.insert(id, restore);
                 }
             }
-            self.fetch(fx);
         }
-        self.ready(fx);
+        self.fetch(fx);
     }
 
     /// Asks the store for snapshots that are missing.
@@ -94,10 +104,9 @@ impl Worker {
             if let Some(former) = self.former.remove(id) {
                 snapshot.state.believe(former);
             }
+            let attempt = of.attempt;
             self.begin(*id, of, Some(snapshot), fx);
-        }
-        if !complete.is_empty() {
-            self.ready(fx);
+            self.ready(attempt, fx);
         }
     }
 
@@ -105,13 +114,10 @@ impl Worker {
         self.tasks.insert(id, Task::new(id, of, from, fx));
     }
 
-    /// Tells the coordinator when all tasks of a region are there.
-    fn ready(&self, fx: &mut Fx<'_>) {
-        for of in self.deployments.values() {
-            let mut fetching = self.fetching.values();
-            if !fetching.any(|restore| restore.of.region == of.region) {
-                tell(&Message::Ready(of.attempt), fx);
-            }
+    /// Reports to the coordinator once all tasks of an attempt are restored.
+    fn ready(&self, attempt: u64, fx: &mut Fx<'_>) {
+        if self.fetching.values().all(|restore| restore.of.attempt != attempt) {
+            tell(&Message::Ready(attempt), fx);
         }
     }
 }

@@ -10,6 +10,7 @@ use rehearsal_sim::time::{LocalTime, Span};
 use super::graph::{Action, Log, spread};
 use super::message::Message;
 use super::operator::State;
+use super::options::Options;
 use super::record::{Born, Mark, Record};
 use super::task::Task;
 use super::worker::tell;
@@ -85,6 +86,8 @@ pub struct Clerk {
     pub(super) slowest: Option<EventTime>,
     /// In batches: the checkpoint that ends this one, and up to where each part is read for it.
     pub(super) batch: Option<(u64, Vec<u64>)>,
+    /// Whether it has tried to read the poison record.
+    pub(super) is_poisoned: bool,
 }
 
 impl Task {
@@ -116,11 +119,12 @@ impl Task {
         self.clerk.lag = self.lag(log, fx);
         let may_read = !fx.config().has_batches() || self.clerk.batch.is_some();
         let one_by_one = log.source.watermark_every == Span::ZERO;
-        let most = if one_by_one { 1 } else { fx.config().full().max(64) as u64 };
+        let most = if one_by_one { 1 } else { fx.config().full().max(64) };
         while may_read
             && self.has_room()
             && !self.is_ahead(log, fx)
-            && self.read_some(log, most, fx)
+            && !self.clerk.is_poisoned
+            && self.read_some(log, most.min(self.burst()) as u64, fx)
         {
             if one_by_one {
                 self.tell_watermark(log, fx);
@@ -195,6 +199,7 @@ impl Task {
         let (now, salt) = (Span(fx.now().0), self.of.salt);
         let (mut records, mut born) = (Vec::new(), Born::default());
         let name = &fx.config().graph(self.of.savepoints).step(self.id).name;
+        let poison = Options::of(fx).task(name).poison;
         for (at, part) in parts.iter_mut().enumerate() {
             let planned = self.clerk.batch.as_ref().map_or(u64::MAX, |(_, ends)| ends[at]);
             let end = log.end(part.partition).min(planned);
@@ -203,6 +208,10 @@ impl Task {
                 && ((records.len() - before) as u64) < most
                 && log.written(part.partition, part.next) <= now
             {
+                if poison == Some(log.place(part.partition, part.next)) {
+                    self.clerk.is_poisoned = true;
+                    break;
+                }
                 let record = log.read(salt, part.partition, part.next);
                 part.latest.see(record.time);
                 part.next += 1;

@@ -4,10 +4,11 @@ use std::sync::Arc;
 
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::SortedMap;
+use rehearsal_sim::time::Span;
 
 use super::contender::Lease;
 use super::message::{Done, Message, Put, Snapshot};
-use super::{Fx, Kept};
+use super::{Fx, Kept, Timer};
 
 /// A store.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -15,7 +16,10 @@ pub struct Store {
     /// By checkpoint and task; always the whole.
     snapshots: SortedMap<(u64, usize), Arc<Snapshot>>,
     /// Of several coordinators, who leads.
-    lease: Lease,
+    pub(super) lease: Lease,
+    /// Snapshots that may not be durable, by write number: their sender, checkpoint and task.
+    unsynced: SortedMap<u64, (NodeId, u64, usize)>,
+    writes: u64,
 }
 
 impl Store {
@@ -55,6 +59,9 @@ impl Store {
                     };
                     fx.append(Kept::Snapshot { checkpoint, task, base, snapshot });
                     self.snapshots.insert((checkpoint, task), whole);
+                    self.writes += 1;
+                    self.unsynced.insert(self.writes, (from, checkpoint, task));
+                    fx.arm_synced(Timer::Again(self.writes), Span::ZERO);
                 }
                 fx.send_synced(from, Message::Kept(Done::Snapshot { checkpoint, task }));
             }
@@ -74,7 +81,24 @@ impl Store {
                 );
             }
             Message::Put(other) => self.lease.put(from, &other, fx),
+            Message::Cancel(epoch) => self.lease.release(epoch, fx),
             _ => {}
+        }
+    }
+
+    pub(super) fn on_timer(&mut self, timer: Timer, fx: &mut Fx<'_>) {
+        match timer {
+            Timer::Again(durable) => self.unsynced.retain(|write, _| *write > durable),
+            _ => self.lease.expire(fx),
+        }
+    }
+
+    /// Rejects the snapshots that the disk has lost, and keeps serving.
+    pub(super) fn on_write_failed(&mut self, fx: &mut Fx<'_>) {
+        self.lease.is_dirty = true;
+        for (worker, checkpoint, task) in std::mem::take(&mut self.unsynced).into_values() {
+            self.snapshots.remove(&(checkpoint, task));
+            fx.send(worker, Message::Forget(checkpoint));
         }
     }
 

@@ -8,12 +8,15 @@ use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{LocalTime, Span};
 
 use super::barriers::Barriers;
+use super::buffers::{self, Pool};
 use super::channel::{Incoming, Outgoing};
 use super::graph::{Action, group_of, task_of};
 use super::message::{Deployment, Snapshot};
 use super::operator::{Out, State};
 use super::picture::Signs;
 use super::record::{Born, Buffer, Mark, Record};
+use super::region::after;
+use super::retry::TCP_RTO_MAX;
 use super::source::Clerk;
 use super::{Bug, Event, Fx, Timer};
 use crate::windowing::{EventTime, Profile, Watermarks};
@@ -29,6 +32,8 @@ pub struct Task {
     pub(super) inputs: Vec<Incoming>,
     /// One behind the other, in the order of [`super::graph::Task::outputs`].
     pub(super) outputs: Vec<Outgoing>,
+    /// The buffer pool of each group of `outputs`.
+    pools: Vec<Pool>,
     /// Whose turn it is, where records take turns.
     turn: usize,
     /// The input that is listened to next.
@@ -43,6 +48,9 @@ pub struct Task {
     /// Inputs that have ended, and what was too late on the way here.
     pub(super) ended: SortedMap<usize, i64>,
     pub(super) busy: Option<Busy>,
+    /// When the work in progress ends, and when the latest synchronous snapshot phase does.
+    pub(super) busy_until: LocalTime,
+    pub(super) copied: LocalTime,
     /// Whether the timer for buffers that are not full is set.
     pub(super) is_flushing: bool,
     /// Whether it may read; sources wait until all tasks are there.
@@ -74,20 +82,21 @@ impl Task {
         let config = fx.config();
         let graph = config.graph(of.savepoints);
         let plan = &graph.tasks[id];
-        let outputs: usize = plan.outputs.iter().map(|output| output.channels.len()).sum();
-        let inputs = plan.inputs.len();
+        let (pools, capacities) = buffers::plan(id, &of, fx);
+        let (inputs, outputs) = (plan.inputs.len(), capacities.len());
         let from = snapshot.is_some();
         let snapshot = snapshot
             .unwrap_or_else(|| Snapshot::of(State::new(&graph.step(id).action), inputs, outputs));
         let heard = snapshot.heard.into_iter().zip(snapshot.waiting);
-        let out = |fed| Outgoing::new(config.room(), fed);
+        let out = |(fed, capacity)| Outgoing::new(capacity, config.room(), fed);
         let mut task = Task {
             id,
             signs: Arc::new(Signs::of(graph, id, config.room())),
             of,
             state: snapshot.state,
             inputs: heard.map(|(heard, waiting)| Incoming::new(heard, waiting)).collect(),
-            outputs: snapshot.fed.into_iter().map(out).collect(),
+            outputs: snapshot.fed.into_iter().zip(capacities).map(out).collect(),
+            pools,
             turn: 0,
             listens: 0,
             watermarks: Watermarks::new(inputs),
@@ -97,6 +106,8 @@ impl Task {
             barriers: Barriers::default(),
             ended: SortedMap::new(),
             busy: None,
+            busy_until: LocalTime(0),
+            copied: LocalTime(0),
             is_flushing: false,
             is_going: false,
             clerk: Clerk::default(),
@@ -131,9 +142,30 @@ impl Task {
         });
     }
 
-    /// Whether what it produced before is on its way.
+    /// The channels of each pool, and the number of its free buffers.
+    fn pools(&self) -> impl Iterator<Item = (&[Outgoing], usize)> {
+        let mut rest = &self.outputs[..];
+        self.pools.iter().map(move |pool| {
+            let channels;
+            (channels, rest) = rest.split_at(pool.channels);
+            (channels, pool.size.saturating_sub(channels.iter().map(Outgoing::held).sum()))
+        })
+    }
+
+    /// Whether it has a free buffer for every output.
     pub(super) fn has_room(&self) -> bool {
-        self.outputs.iter().all(Outgoing::has_room)
+        self.pools().all(|(channels, free)| free > 0 && channels.iter().all(Outgoing::has_room))
+    }
+
+    /// How many records it may emit before it must check for room again.
+    pub(super) fn burst(&self) -> usize {
+        let bursts = self.pools().flat_map(|(to, free)| to.iter().map(move |to| to.burst(free)));
+        bursts.min().unwrap_or(1)
+    }
+
+    /// An input's credits, without the buffer that is being processed.
+    pub(super) fn room(&self, input: usize, credits: u64) -> u64 {
+        credits - u64::from(matches!(self.busy, Some(Busy::Records(from, _)) if from == input))
     }
 
     /// Works off what has come, as long as there is room for what comes of it.
@@ -158,6 +190,7 @@ impl Task {
             let takes = Span(cost.0.saturating_mul(buffer.records.len() as u64));
             if takes > Span::ZERO {
                 self.busy = Some(Busy::Records(input, buffer));
+                self.busy_until = after(fx.now(), takes);
                 fx.arm(Timer::Work(self.id), takes);
             } else {
                 self.process(input, &buffer, fx);
@@ -340,7 +373,6 @@ impl Task {
         if records.is_empty() {
             return;
         }
-        let full = fx.config().full();
         let mut outputs = &mut self.outputs[..];
         for output in &fx.config().graph(self.of.savepoints).tasks[self.id].outputs {
             let count = output.channels.len();
@@ -350,17 +382,17 @@ impl Task {
                 continue;
             }
             match (to, output.groups) {
-                ([to], _) => to.extend(records, full),
+                ([to], _) => to.extend(records),
                 (to, Some(groups)) => {
                     for record in records {
                         let group = group_of(record.key, groups);
-                        to[task_of(group, groups, count)].push(*record, full);
+                        to[task_of(group, groups, count)].push(*record);
                     }
                 }
                 (to, None) => {
                     for record in records {
                         self.turn += 1;
-                        to[self.turn % count].push(*record, full);
+                        to[self.turn % count].push(*record);
                     }
                 }
             }
@@ -378,12 +410,14 @@ impl Task {
         }
     }
 
-    /// Sends again what nobody acknowledged since `before`.
-    pub(super) fn launch_again(&mut self, before: LocalTime, fx: &mut Fx<'_>) {
+    /// Retransmits after a timeout. Connections between workers back off, as TCP does.
+    pub(super) fn launch_again(&mut self, fx: &mut Fx<'_>) {
+        let first = fx.config().resend;
         let graph = fx.config().graph(self.of.savepoints);
         let channels = graph.tasks[self.id].outputs.iter().flat_map(|output| &output.channels);
         for (channel, output) in channels.zip(&mut self.outputs) {
-            if let Some((number, buffer)) = output.again(before, fx.now()) {
+            let most = graph.channels[*channel].to.map_or(first, |_| TCP_RTO_MAX);
+            if let Some((number, buffer)) = output.again(fx.now(), first, most) {
                 self.of.send(*channel, number, buffer, fx);
             }
         }

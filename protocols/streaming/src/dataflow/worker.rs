@@ -3,22 +3,25 @@
 use std::sync::Arc;
 
 use rehearsal_sim::mutant;
-use rehearsal_sim::protocol::{NodeId, Standing};
-use rehearsal_sim::sorted::SortedMap;
-use rehearsal_sim::time::{LocalTime, Span};
+use rehearsal_sim::protocol::{Kinds, NodeId, Standing};
+use rehearsal_sim::sorted::{SortedMap, SortedSet};
+use rehearsal_sim::time::Span;
 
 use super::barriers::Taken;
 use super::job::Sink;
 use super::message::{Cut, Deployment, Done, Message, Put, Snapshot, Way};
+use super::options::Options;
 use super::record::{Barrier, Buffer, Mark};
 use super::restore::Restore;
+use super::session::Session;
 use super::task::{Busy, Task};
-use super::{Bug, Fx, Role, Timer};
+use super::{Bug, Fx, Kept, Role, Timer};
 use crate::windowing::EventTime;
 
 /// A worker.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Worker {
+    pub(super) session: Session,
     /// What it was told last to run, by region.
     pub(super) deployments: SortedMap<usize, Arc<Deployment>>,
     pub(super) tasks: SortedMap<usize, Task>,
@@ -44,7 +47,28 @@ struct Held {
     snapshot: Arc<Snapshot>,
     /// Whether the store needs the whole.
     is_whole: bool,
-    is_kept: bool,
+    upload: Upload,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Upload {
+    InProgress,
+    Done,
+    Failed,
+}
+
+/// Fires when a task's synchronous snapshot phase ends.
+fn copied(task: usize) -> Timer {
+    Timer::Again(task as u64)
+}
+
+/// Fires when a task throws a planned exception.
+fn throws(task: usize) -> Timer {
+    Timer::Expire(task as u64)
+}
+
+fn task_id(timer: u64) -> usize {
+    usize::try_from(timer).expect("it was a task ID")
 }
 
 impl Deployment {
@@ -78,35 +102,27 @@ pub(super) fn tell(message: &Message, fx: &mut Fx<'_>) {
 }
 
 impl Worker {
-    pub(super) fn boot(fx: &mut Fx<'_>) -> Worker {
-        let worker = Worker::default();
-        worker.beat(fx);
+    pub(super) fn boot(records: &[&Kept], fx: &mut Fx<'_>) -> Worker {
         fx.arm(Timer::Resend, fx.config().resend);
-        worker
-    }
-
-    /// Tells the coordinator that this worker is there, and what it may have missed.
-    fn beat(&self, fx: &mut Fx<'_>) {
-        tell(&Message::Here(fx.incarnation()), fx);
-        fx.arm(Timer::Beat, fx.config().heartbeat);
-        self.tasks.values().for_each(|task| Worker::ended(task, fx));
+        Worker { session: Session::boot(records, fx), ..Worker::default() }
     }
 
     pub(super) fn on_message(&mut self, from: NodeId, body: Message, fx: &mut Fx<'_>) {
         match body {
-            Message::Hello => fx.send(from, Message::Here(fx.incarnation())),
-            Message::Deploy(deployment) => self.deploy(&deployment, fx),
+            Message::Hello => fx.send(from, Message::Here(self.session.life)),
+            Message::Here(term) => self.on_heartbeat(from, term, fx),
+            Message::Deploy(deployment) => self.deploy(from, &deployment, fx),
             Message::Got { checkpoint, task, snapshot } => {
                 self.restore(checkpoint, task, &snapshot, fx);
             }
             Message::Go(attempt) => self.go(from, attempt, fx),
-            Message::Cancel(attempt) => {
-                let is_meant =
-                    |of: &Deployment| [of.attempt, Message::EVERYTHING].contains(&attempt);
-                self.give_up(is_meant, fx);
-                self.fetching.retain(|_, restore| !is_meant(&restore.of));
+            Message::Cancel(attempt) => self.on_cancel(from, attempt, fx),
+            Message::Lost { attempt, .. } => self.fail(attempt, fx),
+            Message::Trigger(cut) => {
+                if self.trigger(&cut, fx) {
+                    fx.send(from, Message::Trigger(cut));
+                }
             }
-            Message::Trigger(cut) => self.trigger(&cut, fx),
             Message::Records { way, number, buffer } => {
                 let graph = fx.config().graph(way.savepoints as usize);
                 let channel = way.channel as usize;
@@ -123,7 +139,8 @@ impl Worker {
                     sources.map(|task| (task.clerk.slowest = Some(watermark), task.id).1).collect();
                 sources.into_iter().for_each(|source| self.read(source, fx));
             }
-            Message::Credit { way, heard, limit } => self.credit(way, heard, limit, fx),
+            Message::Credit { way, heard, limit } => self.credit(from, way, heard, limit, fx),
+            Message::Forget(checkpoint) => self.decline(checkpoint, fx),
             Message::Kept(Done::Snapshot { checkpoint, task }) => self.kept(checkpoint, task, fx),
             Message::Incomplete { checkpoint, task } => {
                 if let Some(held) = self.snapshots.get_mut(&(checkpoint, task)) {
@@ -143,8 +160,8 @@ impl Worker {
 
     /// All tasks are there: sources may read, and what waited goes on.
     fn go(&mut self, from: NodeId, attempt: u64, fx: &mut Fx<'_>) {
-        if !self.deployments.values().any(|deployment| deployment.attempt == attempt) {
-            return;
+        if !self.hosts(attempt) {
+            return fx.send(from, Message::Lost { attempt, by_itself: false });
         }
         fx.send(from, Message::Going(attempt));
         let waits = |task: &&mut Task| task.of.attempt == attempt && !task.is_going;
@@ -153,22 +170,31 @@ impl Worker {
             task.is_going = true;
             waiting.push(task.id);
         }
-        for task in waiting {
-            if fx.config().graph(self.tasks[&task].of.savepoints).step(task).action.has_clock() {
-                self.tasks[&task].wind(fx);
+        for id in waiting {
+            // A poison record may have ended the attempt.
+            let Some(task) = self.tasks.get(&id) else { return };
+            let graph = fx.config().graph(task.of.savepoints);
+            if graph.step(id).action.has_clock() {
+                task.wind(fx);
             }
-            self.read(task, fx);
-            self.work(task, fx);
+            let planned = Options::of(fx).task(&graph.step(id).name).fail_at.iter();
+            let next = planned.filter_map(|at| at.0.checked_sub(fx.now().0)).min();
+            if let Some(wait) = next.filter(|_| graph.tasks[id].part == 0) {
+                fx.arm(throws(id), Span(wait));
+            }
+            self.read(id, fx);
+            self.work(id, fx);
         }
     }
 
     /// Forgets tasks, and everything that was theirs.
     pub(super) fn give_up(&mut self, is_over: impl Fn(&Deployment) -> bool, fx: &mut Fx<'_>) {
+        self.fetching.retain(|_, restore| !is_over(&restore.of));
         let over = self.tasks.values().filter(|task| is_over(&task.of));
         let over: Vec<usize> = over.map(|task| task.id).collect();
         for id in over {
             let timers = [Timer::Work(id), Timer::Flush(id), Timer::Read(id), Timer::Ring(id)];
-            timers.into_iter().for_each(|timer| fx.disarm(timer));
+            timers.into_iter().chain([copied(id), throws(id)]).for_each(|timer| fx.disarm(timer));
             self.bases.remove(&id);
             self.snapshots.retain(|(_, task), _| *task != id);
             self.unflushed.retain(|(task, _), _| *task != id);
@@ -179,16 +205,19 @@ impl Worker {
         }
     }
 
-    /// Sources put barriers between their records, or begin a batch that ends with one.
-    fn trigger(&mut self, cut: &Cut, fx: &mut Fx<'_>) {
+    /// Sources put barriers between their records, or begin a batch that ends with one. Returns `false`
+    /// if a source is still reading an earlier batch.
+    fn trigger(&mut self, cut: &Cut, fx: &mut Fx<'_>) -> bool {
         let is_asked = |task: &&Task| {
             let region = cut.attempts.get(task.of.region);
             task.inputs.is_empty() && task.is_going && region == Some(&task.of.attempt)
         };
         let sources: Vec<usize> =
             self.tasks.values().filter(is_asked).map(|task| task.id).collect();
+        let mut is_accepted = true;
         for id in sources {
-            let task = self.tasks.get_mut(&id).expect("it is there");
+            let Some(task) = self.tasks.get_mut(&id) else { continue };
+            is_accepted &= task.clerk.batch.as_ref().is_none_or(|(of, _)| *of >= cut.checkpoint);
             let is_known = task.barriers.newest() >= cut.checkpoint || task.clerk.batch.is_some();
             if !is_known && fx.config().has_batches() {
                 task.plan_batch(cut.checkpoint, fx);
@@ -201,6 +230,7 @@ impl Worker {
                 self.settle(id, fx);
             }
         }
+        is_accepted
     }
 
     /// Has a snapshot kept.
@@ -210,7 +240,7 @@ impl Worker {
         fx.gauge("in_flight_records", snapshot.in_flight().cast_signed());
         fx.gauge("state_entries", i64::try_from(snapshot.state.entries()).unwrap_or(i64::MAX));
         let (attempt, snapshot) = (task.of.attempt, Arc::new(snapshot));
-        let held = Held { attempt, snapshot, is_whole: false, is_kept: false };
+        let held = Held { attempt, snapshot, is_whole: false, upload: Upload::InProgress };
         let is_transactional =
             fx.config().graph(task.of.savepoints).sink(id) == Some(Sink::Transactional);
         self.snapshots.insert((checkpoint, id), held);
@@ -241,11 +271,21 @@ impl Worker {
     /// The store has a snapshot.
     fn kept(&mut self, checkpoint: u64, task: usize, fx: &mut Fx<'_>) {
         let Some(held) = self.snapshots.get_mut(&(checkpoint, task)) else { return };
-        if !std::mem::replace(&mut held.is_kept, true) {
+        if std::mem::replace(&mut held.upload, Upload::Done) != Upload::Done {
             fx.note(self.tasks[&task].event(checkpoint, &held.snapshot, fx));
             self.bases.insert(task, (checkpoint, held.snapshot.clone()));
         }
         self.saved(checkpoint, task, fx);
+    }
+
+    /// The store could not write a snapshot of this checkpoint.
+    fn decline(&mut self, failed: u64, fx: &mut Fx<'_>) {
+        for (&(checkpoint, task), held) in self.snapshots.iter_mut() {
+            if checkpoint == failed && held.upload == Upload::InProgress {
+                held.upload = Upload::Failed;
+                tell(&Message::Incomplete { checkpoint, task }, fx);
+            }
+        }
     }
 
     fn saved(&self, checkpoint: u64, task: usize, fx: &mut Fx<'_>) {
@@ -269,9 +309,7 @@ impl Worker {
             }
             // It may be told again, and after a newer one: then there is nothing to commit.
             if is_known && mutant!(fx, Bug::CommitNeedsTransaction, false, true) {
-                let attempt = task.of.attempt;
-                tell(&Message::Lost { attempt, by_itself: true }, fx);
-                return;
+                return tell(&Message::Lost { attempt: task.of.attempt, by_itself: true }, fx);
             }
             if !is_known {
                 task.committed = cut.checkpoint;
@@ -290,13 +328,19 @@ impl Worker {
     }
 
     /// A receiver has room again, and has heard so much.
-    fn credit(&mut self, way: Way, heard: u64, limit: u64, fx: &mut Fx<'_>) {
+    fn credit(&mut self, from: NodeId, way: Way, heard: u64, limit: u64, fx: &mut Fx<'_>) {
         let graph = fx.config().graph(way.savepoints as usize);
         let channel = way.channel as usize;
         let id = graph.channels[channel].from;
         let mut channels = graph.tasks[id].outputs.iter().flat_map(|output| &output.channels);
         let output = channels.position(|known| *known == channel).expect("it is an output");
-        let Some(task) = self.running(id, way.attempt) else { return };
+        let Some(task) = self.running(id, way.attempt) else {
+            // The consumer's connection is reset.
+            if fx.role_of(from) == Role::Worker {
+                fx.send(from, Message::Lost { attempt: way.attempt, by_itself: false });
+            }
+            return;
+        };
         task.outputs[output].acknowledge(fx.now(), heard, limit);
         let waiting = self.unflushed.range((id, 0)..(id + 1, 0));
         let safe = waiting.filter(|(_, taken)| taken.flushed <= heard);
@@ -313,7 +357,7 @@ impl Worker {
 
     /// Tells the coordinator that a sink has heard the end of its stream, and the world outside everything that
     /// the sink had to say.
-    fn ended(task: &Task, fx: &mut Fx<'_>) {
+    pub(super) fn ended(task: &Task, fx: &mut Fx<'_>) {
         let is_sink = fx.config().graph(task.of.savepoints).sink(task.id).is_some();
         if is_sink && task.is_over() && task.outputs[0].is_flushed() {
             let (attempt, committed, task) = (task.of.attempt, task.committed, task.id);
@@ -327,7 +371,7 @@ impl Worker {
         let config = fx.config();
         let Some(task) = self.tasks.get_mut(&id) else { return };
         let graph = config.graph(task.of.savepoints);
-        for taken in std::mem::take(&mut task.barriers.taken) {
+        for taken in task.barriers.copied(fx.now()) {
             // Barriers that overtook may be outside before the last of them has come in here.
             let waits =
                 graph.sink(id).is_some() && !self.tasks[&id].outputs[0].is_heard(taken.flushed);
@@ -338,9 +382,13 @@ impl Worker {
             }
         }
         let task = self.tasks.get_mut(&id).expect("it was there");
+        if let Some(next) = task.barriers.next_copied() {
+            fx.arm(copied(id), next.since(fx.now()));
+        }
         task.launch(fx);
-        for (input, channel) in task.inputs.iter_mut().zip(&graph.tasks[id].inputs) {
-            if let Some((heard, limit)) = input.news(config.room()) {
+        for (at, channel) in graph.tasks[id].inputs.iter().enumerate() {
+            let room = task.room(at, config.room());
+            if let Some((heard, limit)) = task.inputs[at].news(room) {
                 let from = task.of.workers[graph.channels[*channel].from];
                 fx.send(from, Message::Credit { way: task.of.way(*channel), heard, limit });
             }
@@ -358,6 +406,11 @@ impl Worker {
             return;
         }
         let mut again = task.read(fx);
+        if task.clerk.is_poisoned {
+            let attempt = task.of.attempt;
+            fx.count("poison_records_read", 1);
+            return self.fail(attempt, fx);
+        }
         if let Some(checkpoint) = task.has_read_batch() {
             task.clerk.batch = None;
             let latest = task.latest();
@@ -374,7 +427,14 @@ impl Worker {
 
     pub(super) fn on_timer(&mut self, timer: Timer, fx: &mut Fx<'_>) {
         match timer {
-            Timer::Beat => self.beat(fx),
+            Timer::Beat => self.disconnect(fx),
+            Timer::Again(task) => self.settle(task_id(task), fx),
+            Timer::Expire(task) => {
+                if let Some(attempt) = self.tasks.get(&task_id(task)).map(|task| task.of.attempt) {
+                    fx.count("task_exceptions", 1);
+                    self.fail(attempt, fx);
+                }
+            }
             Timer::Resend => self.resend(fx),
             Timer::Read(task) => self.read(task, fx),
             Timer::Work(id) => {
@@ -402,30 +462,41 @@ impl Worker {
 
     /// Says again whatever nobody seems to have heard.
     fn resend(&mut self, fx: &mut Fx<'_>) {
-        let every = fx.config().resend;
-        fx.arm(Timer::Resend, every);
-        let before = LocalTime(fx.now().0.saturating_sub(every.0));
-        self.tasks.values_mut().for_each(|task| task.launch_again(before, fx));
+        fx.arm(Timer::Resend, fx.config().resend);
+        self.session.retransmit(fx);
+        self.tasks.values_mut().for_each(|task| task.launch_again(fx));
+        self.probe_producers(fx);
         self.fetch(fx);
         self.tasks.values().for_each(|task| task.tell_reached(fx));
-        for ((checkpoint, task), held) in &self.snapshots {
-            if held.is_kept {
-                self.saved(*checkpoint, *task, fx);
-            } else {
-                self.put(*checkpoint, *task, fx);
+        for (&(checkpoint, task), held) in &self.snapshots {
+            match held.upload {
+                Upload::InProgress => self.put(checkpoint, task, fx),
+                Upload::Done => self.saved(checkpoint, task, fx),
+                Upload::Failed => tell(&Message::Incomplete { checkpoint, task }, fx),
             }
         }
     }
 
-    /// A process elsewhere is down: the attempts that need it can not go on.
-    pub(super) fn on_refused(&self, to: NodeId, fx: &mut Fx<'_>) {
-        for of in self.deployments.values() {
-            let tasks = &fx.config().graph(of.savepoints).tasks;
-            let mut there = tasks.iter().zip(of.workers.iter());
-            if there.any(|(task, worker)| task.region == of.region && *worker == to) {
-                let attempt = of.attempt;
-                tell(&Message::Lost { attempt, by_itself: false }, fx);
+    /// Repeats one credit to each upstream worker. The refusal stands for the connection reset by
+    /// which a consumer learns that its producer has died.
+    fn probe_producers(&self, fx: &mut Fx<'_>) {
+        let mut probed = SortedSet::new();
+        for task in self.tasks.values().filter(|task| task.is_going) {
+            let graph = fx.config().graph(task.of.savepoints);
+            for (at, channel) in graph.tasks[task.id].inputs.iter().enumerate() {
+                let producer = task.of.workers[graph.channels[*channel].from];
+                if producer != fx.me() && probed.insert((task.of.attempt, producer)) {
+                    let (heard, limit) = task.inputs[at].credit(task.room(at, fx.config().room()));
+                    fx.send(producer, Message::Credit { way: task.of.way(*channel), heard, limit });
+                }
             }
+        }
+    }
+
+    /// As in Flink, a task fails when its producer dies, but not when its consumer does.
+    pub(super) fn on_refused(&mut self, kind: usize, attempt: u64, fx: &mut Fx<'_>) {
+        if Message::KINDS[kind] == "Credit" {
+            self.fail(attempt, fx);
         }
     }
 

@@ -1,0 +1,416 @@
+//! The checkpoint coordinator: triggers checkpoints, completes them and counts their failures.
+
+use std::sync::Arc;
+
+use rehearsal_sim::mutant;
+use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::{SortedMap, SortedSet};
+use rehearsal_sim::time::{LocalTime, Span};
+
+use super::config::Mode;
+use super::coordinator::{Coordinator, Phase};
+use super::message::{Cut, Message, Put};
+use super::options::Options;
+use super::region::{Region, after, lane};
+use super::registry::Process;
+use super::slots::Slots;
+use super::worker::one_of;
+use super::{Bug, Event, Fx, Kept, Role, Timer};
+
+/// The most requests that wait for a checkpoint in progress (`CheckpointRequestDecider`).
+const MAX_QUEUED: u32 = 1000;
+
+/// A checkpoint in progress.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Pending {
+    cut: Cut,
+    since: LocalTime,
+    /// Workers with sources that have not acknowledged the trigger.
+    untriggered: SortedSet<NodeId>,
+    /// Whether its timer is set for the RPC timeout, which precedes the checkpoint timeout.
+    is_triggering: bool,
+    /// Tasks that have not saved their part.
+    missing: SortedSet<usize>,
+}
+
+/// The state of the periodic trigger. In Flink 2.3, only a job's first failure stops it
+/// (`ExecutionTrackingCheckpointCoordinatorDeActivator`).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+enum Schedule {
+    /// Starts when all tasks run.
+    #[default]
+    New,
+    /// Runs until a failure.
+    Started,
+    /// Starts when any task runs.
+    Stopped,
+    /// Keeps running through failures.
+    Restarted,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct Checkpoints {
+    /// The number of the next checkpoint.
+    next: u64,
+    pending: SortedMap<u64, Pending>,
+    schedule: Schedule,
+    /// Periodic requests that wait for a checkpoint in progress.
+    queued: u32,
+    /// Failures since the last completion, or since they last exceeded the tolerable number.
+    failures: u32,
+    /// When the minimum pause ends.
+    paused_until: LocalTime,
+    /// The first checkpoint that began after the end of the input.
+    last: Option<u64>,
+    /// A complete checkpoint that the store has not acknowledged, and its duration.
+    writing: Option<(Cut, Span)>,
+}
+
+impl Checkpoints {
+    /// Numbers of earlier terms are not reused, because their snapshots may still be in flight.
+    pub(super) fn new(term: u64) -> Checkpoints {
+        Checkpoints { next: (term << 32) + 1, ..Checkpoints::default() }
+    }
+
+    pub(super) fn in_progress(&self) -> usize {
+        self.pending.len()
+    }
+
+    /// Whether it is unknown which checkpoint a restart must restore.
+    pub(super) fn is_writing(&self) -> bool {
+        self.writing.is_some()
+    }
+
+    pub(super) fn has_savepoint(&self) -> bool {
+        self.pending.values().any(|pending| pending.cut.is_savepoint)
+    }
+
+    /// The triggers that are not acknowledged.
+    pub(super) fn requests(&self) -> impl Iterator<Item = (NodeId, Message)> + use<'_> {
+        self.pending.values().flat_map(|pending| {
+            pending.untriggered.iter().map(|to| (*to, Message::Trigger(pending.cut.clone())))
+        })
+    }
+
+    pub(super) fn on_triggered(&mut self, worker: NodeId, checkpoint: u64) {
+        if let Some(pending) = self.pending.get_mut(&checkpoint) {
+            pending.untriggered.remove(&worker);
+        }
+    }
+
+    /// A checkpoint that expires or never completes has taken at least as long as it has run.
+    pub(super) fn measure(&self, fx: &mut Fx<'_>) {
+        if let Some(oldest) = self.pending.values().next() {
+            fx.gauge("checkpoint_ms", (fx.now().since(oldest.since).0 / 1_000_000).cast_signed());
+        }
+    }
+
+    /// Starts the periodic trigger if it waits for this. It first fires after the minimum pause:
+    /// Flink uses up its random initial delay before it schedules any task.
+    pub(super) fn on_task_running(&mut self, all_run: bool, fx: &mut Fx<'_>) {
+        let Some(rhythm) = fx.config().rhythm() else { return };
+        if fx.config().has_batches() {
+            if all_run {
+                fx.arm(Timer::Checkpoint, rhythm);
+            }
+            return;
+        }
+        self.schedule = match self.schedule {
+            Schedule::New if all_run => Schedule::Started,
+            Schedule::Stopped => Schedule::Restarted,
+            _ => return,
+        };
+        fx.arm(Timer::Checkpoint, fx.config().checkpointing.min_pause);
+    }
+
+    /// Tasks have failed.
+    pub(super) fn on_failure(&mut self, fx: &mut Fx<'_>) {
+        self.abort_all(fx);
+        self.last = None;
+        if self.schedule != Schedule::Restarted {
+            self.schedule = Schedule::Stopped;
+            fx.disarm(Timer::Checkpoint);
+        }
+    }
+
+    /// Aborts the checkpoints in progress and the queued requests.
+    pub(super) fn abort_all(&mut self, fx: &mut Fx<'_>) {
+        self.queued = 0;
+        for checkpoint in self.pending.keys().copied().collect::<Vec<_>>() {
+            self.remove(checkpoint, "aborted", fx);
+        }
+    }
+
+    fn remove(&mut self, checkpoint: u64, outcome: &'static str, fx: &mut Fx<'_>) -> Option<Cut> {
+        let pending = self.pending.remove(&checkpoint)?;
+        fx.stage(&lane(checkpoint), outcome);
+        fx.disarm(Timer::Expire(checkpoint));
+        Some(pending.cut)
+    }
+}
+
+impl Coordinator {
+    /// A checkpoint over all regions, if all of them run.
+    fn cut(&self, checkpoint: u64, is_savepoint: bool) -> Option<Cut> {
+        let attempt = |region: &Region| match region {
+            Region::Running(of) => Some(of.attempt),
+            _ => None,
+        };
+        let attempts: Option<Vec<u64>> = self.regions.iter().map(attempt).collect();
+        Some(Cut { checkpoint, is_savepoint, attempts: Arc::new(attempts?) })
+    }
+
+    /// Repeats the notification of the newest checkpoint, which a worker may have missed.
+    pub(super) fn repeat_completion(&self, worker: NodeId, fx: &mut Fx<'_>) {
+        if let Some(cut) = self.complete.and_then(|(checkpoint, _)| self.cut(checkpoint, false)) {
+            fx.send(worker, Message::Complete(cut));
+        }
+    }
+
+    /// The periodic trigger has fired. In batch execution, each completion sets it again.
+    pub(super) fn on_interval(&mut self, fx: &mut Fx<'_>) {
+        let config = fx.config();
+        if config.has_batches() {
+            self.trigger(false, fx);
+        } else if let Some(interval) = config.rhythm().filter(|_| self.phase == Phase::Running) {
+            fx.arm(Timer::Checkpoint, interval.max(config.checkpointing.min_pause));
+            if self.is_running() {
+                self.checkpoints.queued = (self.checkpoints.queued + 1).min(MAX_QUEUED);
+                self.start_queued(fx);
+            }
+        }
+    }
+
+    /// Returns the checkpoint that covers all input. It does not wait for the interval.
+    pub(super) fn request_final_checkpoint(&mut self, fx: &mut Fx<'_>) -> u64 {
+        let last = *self.checkpoints.last.get_or_insert(self.checkpoints.next);
+        self.start_queued(fx);
+        last
+    }
+
+    /// Starts a queued or final checkpoint if one can start. A savepoint that is due goes first.
+    fn start_queued(&mut self, fx: &mut Fx<'_>) {
+        let (config, checkpoints) = (fx.config(), &mut self.checkpoints);
+        let is_final = checkpoints.last == Some(checkpoints.next);
+        if config.has_batches() || checkpoints.queued == 0 && !is_final {
+            return;
+        }
+        let is_savepoint =
+            config.savepoints.get(self.savepoints).is_some_and(|at| at.0 <= fx.now().0);
+        if !is_savepoint && !is_final && fx.now() < checkpoints.paused_until {
+            checkpoints.queued = 0;
+            return fx.arm(Timer::Checkpoint, checkpoints.paused_until.since(fx.now()));
+        }
+        if self.trigger(is_savepoint, fx) {
+            self.checkpoints.queued = self.checkpoints.queued.saturating_sub(1);
+        }
+    }
+
+    pub(super) fn schedule_savepoint(&self, fx: &mut Fx<'_>) {
+        if let Some(at) = fx.config().savepoints.get(self.savepoints) {
+            let wait = at.0.checked_sub(fx.now().0).map_or(fx.config().resend, Span);
+            fx.arm(Timer::Savepoint, wait);
+        }
+    }
+
+    /// Stops the job with a savepoint, now or as soon as it can.
+    pub(super) fn savepoint(&mut self, fx: &mut Fx<'_>) {
+        if self.phase == Phase::Running && !self.trigger(true, fx) {
+            fx.arm(Timer::Savepoint, fx.config().resend);
+        }
+    }
+
+    /// Begins a checkpoint if the limits allow one, and returns whether they do.
+    fn trigger(&mut self, is_savepoint: bool, fx: &mut Fx<'_>) -> bool {
+        let (config, graph) = (fx.config(), self.graph(fx));
+        let most = if is_savepoint { 1 } else { config.checkpointing.max_concurrent as usize };
+        let may = self.phase == Phase::Running
+            && !self.checkpoints.has_savepoint()
+            && !self.checkpoints.is_writing()
+            && self.checkpoints.in_progress() < most;
+        let checkpoint = self.checkpoints.next;
+        let Some(cut) = self.cut(checkpoint, is_savepoint).filter(|_| may) else { return false };
+        self.checkpoints.next += 1;
+        let sources = graph.tasks.iter().enumerate().filter(|(_, task)| task.inputs.is_empty());
+        let mut untriggered = SortedSet::new();
+        let mut is_refused = false;
+        for (id, task) in sources {
+            let Some(of) = self.regions[task.region].deployment() else { continue };
+            let node = of.workers[id];
+            if self.workers.is_superseded(Process { node, life: of.lives[&node] }) {
+                is_refused = true;
+            } else if untriggered.insert(node) {
+                self.workers.call(node, Message::Trigger(cut.clone()), fx);
+            }
+        }
+        let (rpc_timeout, timeout) = (Options::of(fx).rpc_timeout(), config.checkpointing.timeout);
+        if !config.has_batches() {
+            fx.arm(Timer::Expire(checkpoint), rpc_timeout.min(timeout));
+        }
+        fx.stage(&lane(checkpoint), "triggered");
+        let (since, missing) = (fx.now(), (0..graph.tasks.len()).collect());
+        let is_triggering = rpc_timeout < timeout;
+        let pending = Pending { cut, since, untriggered, is_triggering, missing };
+        self.checkpoints.pending.insert(checkpoint, pending);
+        if is_refused {
+            self.abort_trigger(checkpoint, fx);
+        }
+        true
+    }
+
+    /// A trigger was refused or has timed out.
+    pub(super) fn on_trigger_failed(&mut self, checkpoint: u64, fx: &mut Fx<'_>) {
+        self.abort_trigger(checkpoint, fx);
+        self.start_queued(fx);
+    }
+
+    /// Flink does not count a failed trigger against the tolerable failures. A batch waits until
+    /// the worker is lost.
+    fn abort_trigger(&mut self, checkpoint: u64, fx: &mut Fx<'_>) {
+        if fx.config().has_batches() {
+            return;
+        }
+        let Some(cut) = self.checkpoints.remove(checkpoint, "aborted", fx) else { return };
+        fx.count("checkpoint_triggers_failed", 1);
+        if cut.is_savepoint {
+            self.fail(None, "a savepoint failed", fx);
+        }
+    }
+
+    pub(super) fn on_checkpoint_timer(&mut self, checkpoint: u64, fx: &mut Fx<'_>) {
+        let Some(pending) = self.checkpoints.pending.get_mut(&checkpoint) else { return };
+        if !std::mem::take(&mut pending.is_triggering) {
+            fx.count("checkpoints_expired", 1);
+            self.count_failure(checkpoint, "expired", None, fx);
+        } else if pending.untriggered.is_empty() {
+            let deadline = after(pending.since, fx.config().checkpointing.timeout);
+            fx.arm(Timer::Expire(checkpoint), deadline.since(fx.now()));
+        } else {
+            self.on_trigger_failed(checkpoint, fx);
+        }
+    }
+
+    /// A task could not write its snapshot.
+    pub(super) fn on_declined(&mut self, checkpoint: u64, task: usize, fx: &mut Fx<'_>) {
+        if self.checkpoints.pending.contains_key(&checkpoint) {
+            fx.count("checkpoints_declined", 1);
+            let region = self.graph(fx).tasks[task].region;
+            self.count_failure(checkpoint, "aborted", Some(region), fx);
+        }
+    }
+
+    /// Aborts a checkpoint. One failure too many restarts `region`, or the whole job.
+    fn count_failure(
+        &mut self,
+        checkpoint: u64,
+        outcome: &'static str,
+        region: Option<usize>,
+        fx: &mut Fx<'_>,
+    ) {
+        let Some(cut) = self.checkpoints.remove(checkpoint, outcome, fx) else { return };
+        if cut.is_savepoint {
+            return self.fail(None, "a savepoint failed", fx);
+        }
+        if fx.config().has_batches() {
+            return self.fail(None, "a batch could not be saved", fx);
+        }
+        self.checkpoints.failures += 1;
+        if self.checkpoints.failures > fx.config().checkpointing.tolerable_failures {
+            self.checkpoints.failures = 0;
+            self.fail(region, "too many checkpoints failed", fx);
+        }
+        self.start_queued(fx);
+    }
+
+    /// A task's part of a checkpoint is durable. The last part completes the checkpoint.
+    pub(super) fn on_saved(&mut self, checkpoint: u64, task: usize, fx: &mut Fx<'_>) {
+        let Some(pending) = self.checkpoints.pending.get_mut(&checkpoint) else { return };
+        let is_first = pending.missing.len() == fx.config().graph(self.savepoints).tasks.len();
+        if pending.missing.remove(&task) && is_first {
+            fx.stage(&lane(checkpoint), "partly acknowledged");
+        }
+        let most = mutant!(fx, Bug::CompleteWithoutOne, 0, 1);
+        if pending.missing.len() > most {
+            return;
+        }
+        let took = fx.now().since(pending.since);
+        let cut = pending.cut.clone();
+        let older: Vec<u64> =
+            self.checkpoints.pending.range(..=checkpoint).map(|(number, _)| *number).collect();
+        for number in older {
+            let outcome = if number == checkpoint { "complete" } else { "subsumed" };
+            self.checkpoints.remove(number, outcome, fx);
+        }
+        self.checkpoints.failures = 0;
+        if self.lease.is_some() {
+            self.checkpoints.writing = Some((cut, took));
+            return self.write(fx);
+        }
+        let (savepoints, is_savepoint) = (self.savepoints, cut.is_savepoint);
+        fx.append(Kept::Complete { checkpoint, savepoints, is_savepoint });
+        self.completed(&cut, took, fx);
+    }
+
+    /// Asks the store to record the newest checkpoint for later leaders.
+    pub(super) fn write(&self, fx: &mut Fx<'_>) {
+        if let (Some((cut, _)), Some(epoch)) = (&self.checkpoints.writing, self.lease) {
+            let Cut { checkpoint, is_savepoint, .. } = *cut;
+            let savepoints = self.savepoints;
+            let newest = Put::Newest { epoch, checkpoint, savepoints, is_savepoint };
+            fx.send(one_of(Role::Store, 0, fx), Message::Put(newest));
+        }
+    }
+
+    pub(super) fn on_written(&mut self, checkpoint: u64, fx: &mut Fx<'_>) {
+        let is_it = |(cut, _): &mut (Cut, Span)| cut.checkpoint == checkpoint;
+        if let Some((cut, took)) = self.checkpoints.writing.take_if(is_it) {
+            self.completed(&cut, took, fx);
+        }
+    }
+
+    /// A checkpoint is complete and recorded.
+    fn completed(&mut self, cut: &Cut, took: Span, fx: &mut Fx<'_>) {
+        let Cut { checkpoint, is_savepoint, .. } = *cut;
+        self.complete = Some((checkpoint, self.savepoints));
+        let exactly = fx.config().checkpointing.mode == Mode::ExactlyOnce;
+        let tasks = self.graph(fx).tasks.len();
+        fx.note_synced(Event::Complete { checkpoint, exactly, tasks });
+        fx.count("checkpoints", 1);
+        self.restarted.clear();
+        fx.gauge("checkpoint_ms", (took.0 / 1_000_000).cast_signed());
+        for worker in fx.all(Role::Worker) {
+            fx.send_synced(worker, Message::Complete(cut.clone()));
+        }
+        for store in fx.all(Role::Store) {
+            fx.send_synced(store, Message::Forget(checkpoint));
+        }
+        if is_savepoint {
+            self.reshape(fx);
+        }
+        let pause = fx.config().checkpointing.min_pause;
+        self.checkpoints.paused_until = after(fx.now(), pause);
+        if fx.config().has_batches() {
+            let rhythm = fx.config().rhythm().unwrap_or_default();
+            let rhythm = Span(rhythm.0.saturating_sub(took.0)).max(Span::millis(1));
+            fx.arm(Timer::Checkpoint, rhythm.max(pause));
+        }
+        self.end(fx);
+        self.start_queued(fx);
+    }
+
+    /// A savepoint is complete: a new job with the next parallelism continues from it.
+    fn reshape(&mut self, fx: &mut Fx<'_>) {
+        self.savepoints += 1;
+        fx.count("savepoints", 1);
+        self.checkpoints.abort_all(fx);
+        self.checkpoints = Checkpoints { next: self.checkpoints.next, ..Checkpoints::default() };
+        self.ended.clear();
+        self.reached.clear();
+        self.slots = Slots::default();
+        self.regions = vec![Region::Gathering(fx.now()); self.graph(fx).regions];
+        self.started = None;
+        fx.arm_synced(Timer::Repeat, Span::ZERO);
+        fx.disarm(Timer::Savepoint);
+        self.schedule_savepoint(fx);
+    }
+}

@@ -1,0 +1,200 @@
+//! Further keys of `[dataflow]`, kept in a config extension.
+
+use std::collections::BTreeMap;
+
+use rehearsal_protocols_common::limits;
+use rehearsal_sim::extension::ConfigExtension;
+use rehearsal_sim::protocol::Remark;
+use rehearsal_sim::time::Span;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::job::{Operator, Sink, Source};
+use super::{Config, Fx, Role};
+
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub(super) struct Options {
+    /// Keep the job's metadata and a leader lease in the store, so that the job survives its
+    /// coordinator. Without it, only the first coordinator is used. Default: `true` with several
+    /// coordinators, otherwise `false` (Flink 2.3, `high-availability.type`).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    high_availability: Option<bool>,
+    /// Time that the coordinator waits for a worker to acknowledge a deployment, a cancellation or
+    /// a checkpoint trigger. Default 10s (Flink 2.3, `pekko.ask.timeout`).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(transform = limits::period)]
+    rpc_timeout: Option<Span>,
+    /// Consecutive refused heartbeats after which a worker is considered lost. -1 leaves only
+    /// `heartbeat_timeout`. Default 2 (Flink 2.3, `heartbeat.rpc-failure-threshold`).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    rpc_failure_threshold: Option<i32>,
+    /// Factor by which the `exponential` restart delay grows. 1 to 1000. Default 1.5 (Flink 2.3,
+    /// `restart-strategy.exponential-delay.backoff-multiplier`).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 1000))]
+    #[schemars(extend("x-requires" = {
+        "restart": { "not": ["never", "fixed_delay", "failure_rate"] }
+    }))]
+    backoff_multiplier: Option<f64>,
+    /// Let one task of every operator share a slot, which is Flink's default. Default `false`: only
+    /// chained operators share a slot, so that a small job spreads over the workers.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) slot_sharing: Option<bool>,
+    /// Time that tasks wait for free slots before they fail. Default 5m (Flink 2.3,
+    /// `slot.request.timeout`).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(transform = limits::period)]
+    slot_request_timeout: Option<Span>,
+    /// Whether a restarted worker keeps its ID, and so replaces its old registration at once
+    /// (`taskmanager.resource-id`). Default: it gets a new ID after `kill` or `stop`, as in
+    /// Flink 2.3, and keeps its ID after `crash`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) fixed_resource_id: Option<bool>,
+    /// Placement, snapshot time and exceptions of single operators, by operator name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    tasks: BTreeMap<String, TaskOptions>,
+}
+
+/// Settings for the tasks of one operator: a `[dataflow.tasks.NAME]` table.
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+pub(super) struct TaskOptions {
+    /// Duration of a checkpoint's synchronous phase. Default: `checkpointing.copying`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("x-requires" = {
+        "/dataflow.checkpointing.interval": true, "/dataflow.execution": ["micro_batch", "batch"]
+    }))]
+    pub(super) copying: Option<Span>,
+    /// Slot sharing group. Only operators of the same group share a slot. Default: with
+    /// `slot_sharing`, the group that all its inputs have, or "default".
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) slot_group: Option<String>,
+    /// Times at which the operator's first task throws an exception, if it is running.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) fail_at: Vec<Span>,
+    /// For a source: the number of a record, from 0, that makes the task throw whenever it is read.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) poison: Option<u64>,
+}
+
+static UNSET: Options = Options {
+    high_availability: None,
+    rpc_timeout: None,
+    rpc_failure_threshold: None,
+    backoff_multiplier: None,
+    slot_sharing: None,
+    slot_request_timeout: None,
+    fixed_resource_id: None,
+    tasks: BTreeMap::new(),
+};
+
+static UNSET_TASK: TaskOptions =
+    TaskOptions { copying: None, slot_group: None, fail_at: Vec::new(), poison: None };
+
+impl Options {
+    pub(super) fn of<'a>(fx: &Fx<'a>) -> &'a Options {
+        fx.config_extension().unwrap_or(&UNSET)
+    }
+
+    pub(super) fn is_highly_available(fx: &Fx<'_>) -> bool {
+        let has_standby = fx.all(Role::Coordinator).nth(1).is_some();
+        Options::of(fx).high_availability.unwrap_or(has_standby)
+    }
+
+    pub(super) fn rpc_timeout(&self) -> Span {
+        self.rpc_timeout.unwrap_or(Span::secs(10))
+    }
+
+    /// `None` if refused heartbeats are not counted.
+    pub(super) fn rpc_failure_threshold(&self) -> Option<u32> {
+        self.rpc_failure_threshold.unwrap_or(2).try_into().ok()
+    }
+
+    pub(super) fn backoff_multiplier(&self) -> f64 {
+        self.backoff_multiplier.unwrap_or(1.5)
+    }
+
+    pub(super) fn slot_request_timeout(&self) -> Span {
+        self.slot_request_timeout.unwrap_or(Span::secs(300))
+    }
+
+    pub(super) fn task(&self, operator: &str) -> &TaskOptions {
+        self.tasks.get(operator).unwrap_or(&UNSET_TASK)
+    }
+
+    pub(super) fn planned_exceptions(&self) -> usize {
+        self.tasks.values().map(|task| task.fail_at.len()).sum()
+    }
+
+    fn review_tasks(&self, config: &Config) -> Vec<Remark> {
+        let operators = &config.operators.named;
+        let mut remarks = Vec::new();
+        let mut report = |is_error, message, help| {
+            remarks.push(Remark { is_error, key: "tasks", message, help });
+        };
+        for (name, task) in &self.tasks {
+            let Some(operator) = operators.get(name) else {
+                let known: Vec<&str> = operators.keys().map(String::as_str).collect();
+                let help = format!("the job's operators are {}", known.join(", "));
+                report(true, format!("the job has no operator `{name}`"), help);
+                continue;
+            };
+            let Some(poison) = task.poison else { continue };
+            match operator.source.as_ref().map(Source::count) {
+                None => {
+                    let message = format!("`{name}` is not a source, so it cannot have `poison`");
+                    report(true, message, "set it on the source that reads the record".into());
+                }
+                Some(Some(count)) if poison >= count => {
+                    let message = format!("`{name}`: `poison` has no effect past the last record");
+                    report(false, message, format!("use a number below {count}"));
+                }
+                Some(_) => {}
+            }
+        }
+        remarks
+    }
+}
+
+impl ConfigExtension for Options {
+    type Base = Config;
+
+    fn review(&self, config: &Config) -> Vec<Remark> {
+        let positive = "this value must be greater than zero";
+        let checks = [
+            ("rpc_timeout", self.rpc_timeout() > Span::ZERO, positive),
+            ("slot_request_timeout", self.slot_request_timeout() > Span::ZERO, positive),
+            (
+                "rpc_failure_threshold",
+                matches!(self.rpc_failure_threshold, None | Some(-1 | 1..)),
+                "the threshold must be at least 1, or -1 to disable it",
+            ),
+            (
+                "backoff_multiplier",
+                (1.0..=1000.0).contains(&self.backoff_multiplier()),
+                "the multiplier must be between 1 and 1000",
+            ),
+        ];
+        let help = "remove the setting to use the default";
+        let errors = checks.into_iter().filter(|(_, is_valid, _)| !is_valid);
+        errors
+            .map(|(key, _, message)| super::config::error(key, message, help))
+            .chain(self.review_tasks(config))
+            .collect()
+    }
+
+    /// Adds a short pipeline for each operator in `tasks` that the generated job lacks.
+    fn constrain(&self, varied: Config) -> Config {
+        let mut job: BTreeMap<String, Operator> = varied.operators.into();
+        for name in self.tasks.keys() {
+            if !job.contains_key(name) {
+                let (every, records) = (Span::millis(50), Some(200));
+                let source = Some(Source { every, records, ..Source::default() });
+                job.insert(name.clone(), Operator { source, ..Operator::default() });
+                let (from, sink) = (vec![name.clone()], Some(Sink::Transactional));
+                job.insert(format!("{name}-out"), Operator { from, sink, ..Operator::default() });
+            }
+        }
+        Config { operators: job.into(), ..varied }
+    }
+}

@@ -1,0 +1,154 @@
+//! The coordinator's view of its workers: registrations, heartbeats and RPC connections.
+
+use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedMap;
+use rehearsal_sim::time::{LocalTime, Span};
+
+use super::Fx;
+use super::message::Message;
+use super::retry::{Retry, TCP_RTO_MAX};
+
+/// One process of a worker node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) struct Process {
+    pub(super) node: NodeId,
+    /// The resource ID in the upper half, and the incarnation in the lower.
+    pub(super) life: u64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+struct Registration {
+    last_heartbeat: LocalTime,
+    refused_heartbeats: u32,
+}
+
+/// The connection to a worker node.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+struct Connection {
+    /// The node's newest process. The addresses of earlier ones refuse RPCs.
+    life: u64,
+    awaits_heartbeat: bool,
+    /// Set while an RPC is unanswered.
+    retry: Option<Retry>,
+}
+
+/// The registered workers. A dead process stays registered until its heartbeats fail.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct Registry {
+    processes: SortedMap<Process, Registration>,
+    connections: SortedMap<NodeId, Connection>,
+}
+
+impl Registry {
+    /// Whether a node has ever registered.
+    pub(super) fn knows(&self, node: NodeId) -> bool {
+        self.connections.contains_key(&node)
+    }
+
+    pub(super) fn newest(&self, node: NodeId) -> Option<Process> {
+        self.connections.get(&node).map(|connection| Process { node, life: connection.life })
+    }
+
+    /// Whether another process has started on the same node.
+    pub(super) fn is_superseded(&self, process: Process) -> bool {
+        self.newest(process.node).is_some_and(|newest| newest.life > process.life)
+    }
+
+    /// The registered processes that are not superseded.
+    pub(super) fn current(&self) -> impl Iterator<Item = Process> + use<'_> {
+        self.processes.keys().copied().filter(|process| !self.is_superseded(*process))
+    }
+
+    /// The earlier registration of the same resource ID, which this process replaces.
+    pub(super) fn predecessor(&self, process: Process) -> Option<Process> {
+        let first = Process { life: process.life >> 32 << 32, ..process };
+        self.processes.range(first..process).next().map(|(earlier, _)| *earlier)
+    }
+
+    /// Records a heartbeat. Returns whether it registers the process.
+    pub(super) fn heartbeat(&mut self, process: Process, now: LocalTime) -> bool {
+        let connection = Connection { life: process.life, ..Connection::default() };
+        self.connections.insert(process.node, connection);
+        let registration = Registration { last_heartbeat: now, refused_heartbeats: 0 };
+        self.processes.insert(process, registration).is_none()
+    }
+
+    /// Returns whether the process was registered.
+    pub(super) fn remove(&mut self, process: Process) -> bool {
+        if !self.is_superseded(process) {
+            let idle = Connection { life: process.life, ..Connection::default() };
+            self.connections.insert(process.node, idle);
+        }
+        self.processes.remove(&process).is_some()
+    }
+
+    /// Sends an RPC. After a timeout, it waits for the connection's next retransmission.
+    pub(super) fn call(&mut self, node: NodeId, request: Message, fx: &mut Fx<'_>) {
+        let Some(connection) = self.connections.get_mut(&node) else { return };
+        if !connection.retry.get_or_insert(Retry::sent(fx.now())).has_timed_out() {
+            fx.send(node, request);
+        }
+    }
+
+    /// The node has answered or refused an RPC.
+    pub(super) fn answered(&mut self, node: NodeId) {
+        self.connections.entry(node).and_modify(|connection| connection.retry = None);
+    }
+
+    /// Sends the unanswered `requests` and heartbeat requests again, unless their connection is
+    /// backing off.
+    pub(super) fn retransmit(
+        &mut self,
+        mut requests: Vec<(NodeId, Message)>,
+        term: u64,
+        fx: &mut Fx<'_>,
+    ) {
+        let awaited = self.connections.iter().filter(|(_, to)| to.awaits_heartbeat);
+        requests.extend(awaited.map(|(node, _)| (*node, Message::Here(term))));
+        let (now, resend) = (fx.now(), fx.config().resend);
+        for (node, connection) in self.connections.iter_mut() {
+            let mut own = requests.iter().filter(|(to, _)| to == node).peekable();
+            if own.peek().is_none() {
+                connection.retry = connection.retry.filter(Retry::has_timed_out);
+                continue;
+            }
+            let retry = connection.retry.as_mut();
+            if retry.is_none_or(|retry| retry.fires(now, resend, TCP_RTO_MAX)) {
+                connection.retry.get_or_insert(Retry::sent(now));
+                own.for_each(|(_, request)| fx.send(*node, request.clone()));
+            }
+        }
+    }
+
+    /// Requests a heartbeat from every process. Returns the superseded ones, which refuse.
+    pub(super) fn request_heartbeats(&mut self, term: u64, fx: &mut Fx<'_>) -> Vec<Process> {
+        let (refusing, current): (Vec<Process>, Vec<Process>) =
+            self.processes.keys().partition(|process| self.is_superseded(**process));
+        for Process { node, .. } in current {
+            self.connections.entry(node).and_modify(|to| to.awaits_heartbeat = true);
+            self.call(node, Message::Here(term), fx);
+        }
+        refusing
+    }
+
+    /// Ends the wait for a node's heartbeat. Returns its process if one was awaited.
+    pub(super) fn end_heartbeat_wait(&mut self, node: NodeId) -> Option<Process> {
+        let connection = self.connections.get_mut(&node)?;
+        let process = Process { node, life: connection.life };
+        std::mem::take(&mut connection.awaits_heartbeat).then_some(process)
+    }
+
+    /// Counts a refused heartbeat, and returns the number in a row.
+    pub(super) fn count_refusal(&mut self, process: Process) -> u32 {
+        self.processes.get_mut(&process).map_or(0, |registration| {
+            registration.refused_heartbeats += 1;
+            registration.refused_heartbeats
+        })
+    }
+
+    /// The process whose last heartbeat is the oldest, and its age.
+    pub(super) fn most_silent(&self, now: LocalTime) -> Option<(Process, Span)> {
+        let oldest = self.processes.iter().min_by_key(|(_, known)| known.last_heartbeat);
+        oldest.map(|(process, known)| (*process, now.since(known.last_heartbeat)))
+    }
+}

@@ -1,0 +1,34 @@
+//! Exponential backoff for retransmissions, as in TCP.
+
+use rehearsal_sim::time::{LocalTime, Span};
+
+/// Linux's longest retransmission timeout.
+pub(super) const TCP_RTO_MAX: Span = Span::secs(120);
+
+/// When something unacknowledged was last sent, and how often it was sent again.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct Retry {
+    sent: LocalTime,
+    count: u32,
+}
+
+impl Retry {
+    pub(super) fn sent(now: LocalTime) -> Retry {
+        Retry { sent: now, count: 0 }
+    }
+
+    /// Whether a timeout has passed without an acknowledgement.
+    pub(super) fn has_timed_out(&self) -> bool {
+        self.count > 0
+    }
+
+    /// Whether to send again now. The timeout begins at `first` and doubles up to `most`.
+    pub(super) fn fires(&mut self, now: LocalTime, first: Span, most: Span) -> bool {
+        let timeout = Span(first.0.saturating_mul(1 << self.count.min(32))).min(most.max(first));
+        let is_due = now.since(self.sent) >= timeout;
+        if is_due {
+            *self = Retry { sent: now, count: self.count.saturating_add(1) };
+        }
+        is_due
+    }
+}

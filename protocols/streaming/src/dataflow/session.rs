@@ -1,0 +1,126 @@
+//! A worker's connection to its coordinator: registration, heartbeats and failure reports.
+
+use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::sorted::SortedSet;
+use rehearsal_sim::time::Span;
+
+use super::message::{Deployment, Message};
+use super::options::Options;
+use super::retry::Retry;
+use super::worker::{Worker, tell};
+use super::{Fx, Kept, Role, Timer};
+
+/// The longest wait between registration attempts (Flink 2.3, `cluster.registration.max-timeout`).
+const MAX_REGISTRATION_TIMEOUT: Span = Span::secs(30);
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct Session {
+    /// The process ID: the resource ID in the upper half, and the incarnation in the lower.
+    pub(super) life: u64,
+    /// The coordinator with which it is registered.
+    leader: Option<NodeId>,
+    /// The highest term of any coordinator.
+    term: u64,
+    registration: Retry,
+    /// Failed attempts that the coordinator has not cancelled.
+    failures: SortedSet<u64>,
+}
+
+impl Session {
+    pub(super) fn boot(records: &[&Kept], fx: &mut Fx<'_>) -> Session {
+        let exits = records.iter().filter(|record| matches!(record, Kept::Begun(_)));
+        let resource_id = match Options::of(fx).fixed_resource_id {
+            Some(true) => 0,
+            Some(false) => fx.incarnation(),
+            None => exits.count() as u64,
+        };
+        let life = resource_id << 32 | fx.incarnation();
+        tell(&Message::Here(life), fx);
+        Session { life, registration: Retry::sent(fx.now()), ..Session::default() }
+    }
+
+    /// The record that `kill` and `stop` leave on disk, so that the next process gets a new ID.
+    pub(super) fn exit_record(&self) -> Kept {
+        Kept::Begun(self.life)
+    }
+
+    pub(super) fn retransmit(&mut self, fx: &mut Fx<'_>) {
+        let (now, first) = (fx.now(), fx.config().resend);
+        if self.leader.is_none() && self.registration.fires(now, first, MAX_REGISTRATION_TIMEOUT) {
+            tell(&Message::Here(self.life), fx);
+        }
+        for &attempt in &self.failures {
+            tell(&Message::Lost { attempt, by_itself: false }, fx);
+        }
+    }
+}
+
+impl Worker {
+    pub(super) fn is_healthy(&self) -> bool {
+        self.session.leader.is_some() && self.fetching.is_empty()
+    }
+
+    /// Accepts a coordinator as the leader unless its term is over. A new leader ends the attempts
+    /// of earlier terms.
+    pub(super) fn follow(&mut self, leader: NodeId, term: u64, fx: &mut Fx<'_>) -> bool {
+        if term < self.session.term {
+            return false;
+        }
+        if term > self.session.term {
+            self.give_up(|of| of.attempt >> 32 < term, fx);
+            self.session.failures.clear();
+        }
+        (self.session.leader, self.session.term) = (Some(leader), term);
+        fx.arm(Timer::Beat, fx.config().heartbeat_timeout.max(Span::millis(1)));
+        true
+    }
+
+    /// Answers a heartbeat request, and reports the running attempts so that stale ones are cancelled.
+    pub(super) fn on_heartbeat(&mut self, from: NodeId, term: u64, fx: &mut Fx<'_>) {
+        if !self.follow(from, term, fx) {
+            return;
+        }
+        fx.send(from, Message::Here(self.session.life));
+        for of in self.deployments.values() {
+            if self.tasks.values().any(|task| task.of.attempt == of.attempt && task.is_going) {
+                fx.send(from, Message::Going(of.attempt));
+            }
+        }
+        self.tasks.values().for_each(|task| Worker::ended(task, fx));
+    }
+
+    pub(super) fn on_cancel(&mut self, from: NodeId, attempt: u64, fx: &mut Fx<'_>) {
+        if attempt != Message::EVERYTHING {
+            self.give_up(|of| of.attempt == attempt, fx);
+            self.session.failures.remove(&attempt);
+            fx.send(from, Message::Cancel(attempt));
+        } else if self.session.leader == Some(from) || fx.role_of(from) == Role::Store {
+            self.disconnect(fx);
+        }
+    }
+
+    /// The coordinator is gone or has dropped this worker, which fails its tasks and registers again.
+    pub(super) fn disconnect(&mut self, fx: &mut Fx<'_>) {
+        let attempts: Vec<u64> = self.deployments.values().map(|of| of.attempt).collect();
+        attempts.into_iter().for_each(|attempt| self.fail(attempt, fx));
+        (self.session.leader, self.session.registration) = (None, Retry::sent(fx.now()));
+        fx.disarm(Timer::Beat);
+        tell(&Message::Here(self.session.life), fx);
+    }
+
+    /// Whether tasks of an attempt are restoring or running here.
+    pub(super) fn hosts(&self, attempt: u64) -> bool {
+        let is_it = |of: &Deployment| of.attempt == attempt;
+        self.tasks.values().any(|task| is_it(&task.of))
+            || self.fetching.values().any(|restore| is_it(&restore.of))
+    }
+
+    /// Ends this worker's tasks of an attempt, and reports their failure.
+    pub(super) fn fail(&mut self, attempt: u64, fx: &mut Fx<'_>) {
+        if self.hosts(attempt) {
+            self.give_up(|of| of.attempt == attempt, fx);
+            self.session.failures.insert(attempt);
+            tell(&Message::Lost { attempt, by_itself: false }, fx);
+        }
+    }
+}

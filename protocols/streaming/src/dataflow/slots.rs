@@ -1,0 +1,102 @@
+//! Operator chains, slot sharing groups, and the assignment of slots to workers.
+
+use rehearsal_sim::sorted::SortedMap;
+
+use super::graph::{Graph, Step};
+use super::options::Options;
+use super::registry::Process;
+
+/// Operators of the same group share slots.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Group<'a> {
+    Named(&'a str),
+    /// The group of a chain, by its first operator.
+    Chain(usize),
+}
+
+/// The slot sharing group of each operator.
+pub(super) struct Groups<'a> {
+    graph: &'a Graph,
+    groups: Vec<Group<'a>>,
+}
+
+/// The operator's only input, if each of its tasks feeds one task of the operator.
+fn forward_input(graph: &Graph, step: &Step) -> Option<usize> {
+    let [(input, _)] = step.from[..] else { return None };
+    step.is_one_to_one(graph.operators[input].parallelism).then_some(input)
+}
+
+impl<'a> Groups<'a> {
+    pub(super) fn of(graph: &'a Graph, options: &'a Options) -> Groups<'a> {
+        let mut groups: Vec<Group<'a>> = Vec::new();
+        for (operator, step) in graph.operators.iter().enumerate() {
+            let group = if let Some(name) = &options.task(&step.name).slot_group {
+                Group::Named(name)
+            } else if options.slot_sharing == Some(true) {
+                let mut inputs = step.from.iter().map(|(input, _)| groups[*input]);
+                let common = inputs.next().filter(|first| inputs.all(|other| other == *first));
+                common.unwrap_or(Group::Named("default"))
+            } else {
+                forward_input(graph, step).map_or(Group::Chain(operator), |input| groups[input])
+            };
+            groups.push(group);
+        }
+        Groups { graph, groups }
+    }
+
+    /// Whether Flink would run the operator in the thread of its input.
+    pub(super) fn is_chained(&self, operator: usize) -> bool {
+        let input = forward_input(self.graph, &self.graph.operators[operator]);
+        input.is_some_and(|input| self.groups[input] == self.groups[operator])
+    }
+
+    /// A task's slot: the first operator of its group, and the task's index.
+    fn slot(&self, task: usize) -> (usize, usize) {
+        let task = &self.graph.tasks[task];
+        let first = self.groups.iter().position(|group| *group == self.groups[task.operator]);
+        (first.unwrap_or(task.operator), task.part)
+    }
+}
+
+/// The slots of a job. It keeps them across restarts, until their worker is lost.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct Slots(SortedMap<(usize, usize), Process>);
+
+impl Slots {
+    /// Returns the worker of each of `tasks`, or the number of slots that are missing. A new slot
+    /// goes to the worker that has the fewest.
+    pub(super) fn assign(
+        &mut self,
+        tasks: &[usize],
+        groups: &Groups<'_>,
+        workers: impl Iterator<Item = Process>,
+        capacity: u32,
+    ) -> Result<Vec<Process>, usize> {
+        let mut used: SortedMap<Process, u32> = workers.map(|worker| (worker, 0)).collect();
+        for worker in self.0.values() {
+            used.entry(*worker).and_modify(|slots| *slots += 1);
+        }
+        let slots: Vec<_> = tasks.iter().map(|task| groups.slot(*task)).collect();
+        let mut missing = Vec::new();
+        for slot in &slots {
+            if self.0.contains_key(slot) || missing.contains(slot) {
+                continue;
+            }
+            match used.iter_mut().min_by_key(|(_, slots)| **slots) {
+                Some((worker, slots)) if *slots < capacity => {
+                    *slots += 1;
+                    self.0.insert(*slot, *worker);
+                }
+                _ => missing.push(*slot),
+            }
+        }
+        if !missing.is_empty() {
+            return Err(missing.len());
+        }
+        Ok(slots.iter().map(|slot| self.0[slot]).collect())
+    }
+
+    pub(super) fn release(&mut self, worker: Process) {
+        self.0.retain(|_, holder| *holder != worker);
+    }
+}
