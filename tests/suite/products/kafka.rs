@@ -2,10 +2,9 @@
 
 use std::fs;
 
-use rehearsal::sim::plan::Watch;
 use rehearsal::sim::record::Judgement;
 
-use crate::support::root;
+use crate::support::{root, run};
 
 fn check_cases(folder: &str, count: usize) {
     let files = fs::read_dir(root().join("tests/cases/products/kafka").join(folder)).unwrap();
@@ -13,7 +12,7 @@ fn check_cases(folder: &str, count: usize) {
     assert_eq!(paths.len(), count);
     for path in paths {
         let loaded = super::load(&fs::read_to_string(&path).unwrap(), &[]).unwrap();
-        let head = (loaded.entry.run)(&loaded.plan, 1, &Watch::default()).head;
+        let head = run(&loaded, 1).head;
         assert_eq!(head.verdict, Judgement::Pass, "{}: {}", path.display(), head.headline());
     }
 }
