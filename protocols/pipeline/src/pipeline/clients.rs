@@ -101,6 +101,11 @@ impl Clients {
         self.producers[&writer].1
     }
 
+    /// Whether a send waits for memory or metadata, which blocks the thread that called it.
+    pub(super) fn is_blocked(&self, writer: Writer) -> bool {
+        self.producers[&writer].0.is_blocked()
+    }
+
     pub(super) fn producer_id(&self, writer: Writer) -> Option<ProducerId> {
         self.producers[&writer].0.producer_id()
     }
@@ -220,6 +225,11 @@ impl Clients {
         self.consumers.get_mut(&reader).expect("the reader is open")
     }
 
+    /// Whether a group member has its assignment.
+    pub(super) fn is_stable(&self, reader: Reader) -> bool {
+        self.consumers[&reader].is_stable()
+    }
+
     pub(super) fn poll(&mut self, reader: Reader, fx: &mut Fx<'_>) -> Vec<Polled> {
         with_kafka(fx, |fx| self.consumer(reader).poll(fx))
     }
@@ -230,6 +240,15 @@ impl Clients {
             .take_while(|polled| !polled.is_empty())
             .flatten()
             .collect()
+    }
+
+    /// Plots the distance from the job's committed offsets to the latest fetched high watermarks.
+    pub(super) fn report_lags(&self, reader: Reader, committed: &Offsets, fx: &mut Fx<'_>) {
+        for (partition, offset) in committed {
+            if let Some((end, _)) = self.consumers[&reader].end_offsets(*partition) {
+                report_lag(*partition, end.saturating_sub(*offset), fx);
+            }
+        }
     }
 
     pub(super) fn commit_offsets(&mut self, reader: Reader, offsets: Offsets, fx: &mut Fx<'_>) {
@@ -247,6 +266,12 @@ fn update(producer: &mut Producer, status: &mut Status) {
             _ => {}
         }
     }
+}
+
+pub(super) fn report_lag(partition: TopicPartition, lag: u64, fx: &mut Fx<'_>) {
+    let topic = &fx.config().kafka.topic[usize::from(partition.topic)].name;
+    let lane = format!("{topic}-{}", partition.partition).into();
+    fx.max_level_of(&lane, "Job commit lag (records)", lag);
 }
 
 pub(super) fn next_offset(polled: &Polled) -> u64 {

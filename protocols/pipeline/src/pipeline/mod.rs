@@ -268,6 +268,7 @@ impl Protocol for Pipeline {
             Pipeline::JobManager(node) => node.status() == "running",
             Pipeline::TaskManager(node) => node.is_healthy(),
             Pipeline::Streams(node) => node.is_healthy(),
+            Pipeline::Sink(node) => node.is_healthy(),
             _ => true,
         }
     }

@@ -64,7 +64,8 @@ table! {
         /// Settings of the output consumers. The job's consumers share the timeouts, fetch limits
         /// and `group.instance.id`.
         "consumer" consumer: ConsumerConfig = ConsumerConfig::default(),
-        /// Time until a broker's page cache is written to disk. A crash loses the cache. Default 30s.
+        /// Time until a broker's page cache is written to disk. `crash` and `power_off` lose the
+        /// cache, while `kill` and `stop` keep it. Default 30s.
         "writeback" writeback: Span = Span::secs(30),
     }
 }
@@ -186,6 +187,7 @@ table! {
         "max.poll.interval.ms" max_poll_interval: Option<Millis> = None,
         /// Maximum records per poll. Default 1000, unless `consumer` changes its value.
         #[serde(deserialize_with = "number_or_zero")]
+        #[schemars(extend("x-lenient" = true))]
         #[schemars(extend("x-names" = consumer_names("max.poll.records")))]
         "max.poll.records" max_poll_records: Option<u32> = None,
         /// Any value enables static membership. Default: the value in `consumer`.
@@ -212,8 +214,7 @@ pub(crate) enum Processing {
     /// Offsets, changelogs and output are committed in one transaction.
     #[serde(alias = "exactly_once_beta")]
     ExactlyOnceV2,
-    /// Deprecated, with one producer per task. It is simulated as "exactly_once_v2".
-    #[allow(clippy::doc_markdown)]
+    /// Deprecated, with one producer per task. It is simulated as `exactly_once_v2`.
     ExactlyOnce,
 }
 

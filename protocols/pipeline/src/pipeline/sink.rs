@@ -1,8 +1,8 @@
 //! A consumer application that reads the output topic.
 
-use rehearsal_protocols_messaging::kafka::{ClientInput, ConsumerEvent, Offsets};
+use rehearsal_protocols_messaging::kafka::ClientInput;
 
-use super::clients::{Clients, Reader};
+use super::clients::{Clients, Reader, with_kafka};
 use super::config::OUTPUT_GROUP;
 use super::job::lineage;
 use super::{Application, Event, Fx};
@@ -11,8 +11,7 @@ use super::{Application, Event, Fx};
 pub(crate) struct Sink {
     clients: Clients,
     reader: Reader,
-    /// After SIGTERM, the offsets whose commit precedes the exit.
-    closing: Option<Offsets>,
+    is_stopping: bool,
 }
 
 impl Sink {
@@ -21,12 +20,11 @@ impl Sink {
         let reader = clients.open_reader(config.consumer.clone(), fx, |consumer, fx| {
             consumer.subscribe(OUTPUT_GROUP, vec![config.topic("output")], fx);
         });
-        Sink { clients, reader, closing: None }
+        Sink { clients, reader, is_stopping: false }
     }
 
-    fn exit(&mut self, fx: &mut Fx<'_>) {
-        self.clients.close_reader(Some(self.reader), fx);
-        fx.exit("SIGTERM");
+    pub(super) fn is_healthy(&self) -> bool {
+        self.clients.is_stable(self.reader)
     }
 }
 
@@ -37,23 +35,15 @@ impl Application for Sink {
 
     /// Commits its positions and leaves the group.
     fn stop(&mut self, fx: &mut Fx<'_>) {
-        let positions = self.clients.consumer(self.reader).positions();
-        if positions.is_empty() {
-            return self.exit(fx);
-        }
-        self.closing = Some(positions.clone());
-        self.clients.commit_offsets(self.reader, positions, fx);
+        self.is_stopping = true;
+        with_kafka(fx, |fx| self.clients.consumer(self.reader).begin_close(fx));
+        self.advance(fx);
     }
 
     fn advance(&mut self, fx: &mut Fx<'_>) {
-        if let Some(last) = &self.closing {
-            let consumer = self.clients.consumer(self.reader);
-            let is_done = std::iter::from_fn(|| consumer.next_event()).any(|event| match event {
-                ConsumerEvent::Committed(offsets) => offsets == *last,
-                _ => event == ConsumerEvent::CommitFailed,
-            });
-            if is_done {
-                self.exit(fx);
+        if self.is_stopping {
+            if with_kafka(fx, |fx| self.clients.consumer(self.reader).is_closed(fx)) {
+                fx.exit("SIGTERM");
             }
             return;
         }

@@ -139,12 +139,27 @@ fn no_loss(outcomes: &Outcomes<'_>, run: &mut Assessment) -> Option<Problem> {
     find(outcomes, Outcome::LostInOutput..=Outcome::LostInInput)
 }
 
+/// Whether the input has duplicates that Kafka's idempotence does not prevent.
+fn has_excused_duplicates(ledger: &Ledger, name: &'static str, run: &mut Assessment) -> bool {
+    let is_excused = ledger.has_unrecognized_retry
+        && ledger.records.values().any(|record| record.is_stored_twice);
+    if is_excused {
+        run.unchecked(
+            &[name],
+            "a restarted leader did not recognize a retry, and stored input twice",
+        );
+    }
+    is_excused
+}
+
 fn no_duplicates(outcomes: &Outcomes<'_>, run: &mut Assessment) -> Option<Problem> {
     if !outcomes.ledger.setup.no_duplicates {
         run.unchecked(&["no_duplicates"], "it requires a transactional job and `read_committed`");
         return None;
     }
-    find(outcomes, Outcome::DuplicatedByJob..=Outcome::DuplicatedByProducer)
+    let is_excused = has_excused_duplicates(outcomes.ledger, "no_duplicates", run);
+    let last = if is_excused { Outcome::DuplicatedByJob } else { Outcome::DuplicatedByProducer };
+    find(outcomes, Outcome::DuplicatedByJob..=last)
 }
 
 /// The sum by which the counts are too low, if they must also include the lost records.
@@ -178,7 +193,9 @@ fn exact_counts(outcomes: &Outcomes<'_>, run: &mut Assessment) -> Option<Problem
         run.unchecked(&["exact_counts"], "the settings do not promise exact counts");
         return None;
     }
-    let wrong = counts.iter().find(|(_, count)| excess(count) + deficit(count) > 0);
+    let may_exceed = has_excused_duplicates(outcomes.ledger, "exact_counts", run);
+    let wrong =
+        counts.iter().find(|(_, count)| excess(count) > 0 && !may_exceed || deficit(count) > 0);
     if wrong.is_none() && run.metric("undercounted") > 0 {
         // Whether the settings permit the loss is for `no_loss` to decide.
         run.unchecked(&["exact_counts"], "counts are too low, because records were lost");

@@ -3,7 +3,7 @@
 use rehearsal_protocols_messaging::kafka::checks::shared::Logs;
 use rehearsal_protocols_messaging::kafka::{self, TopicPartition};
 use rehearsal_sim::invariant::{EventRef, Ghost, Note};
-use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::protocol::{Kinds, NodeId};
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::SimTime;
 
@@ -27,7 +27,7 @@ pub(super) struct RecordEntry {
     /// With `acks = 0`, there is no offset.
     pub(super) acked: Option<(u16, Option<u64>)>,
     pub(super) read: Option<Position>,
-    is_stored_twice: bool,
+    pub(super) is_stored_twice: bool,
     /// The event that last acknowledged or read it.
     pub(super) event: EventRef,
     pub(super) items: Vec<ItemEntry>,
@@ -79,6 +79,8 @@ pub(super) struct Ledger {
     pub(super) read_ids: SortedMap<(u16, NodeId), u64>,
     /// The highest delivered offset of each input partition and row.
     pub(super) delivered_offsets: SortedMap<(u16, Row), u64>,
+    /// Whether a restarted leader rejected a retry, which even an idempotent producer then repeats.
+    pub(super) has_unrecognized_retry: bool,
     /// The items that were written since the last commit.
     uncommitted: Vec<u64>,
 }
@@ -163,7 +165,11 @@ impl Ledger {
 impl Ghost<Event> for Ledger {
     fn read(&mut self, note: &Note<'_, Event>) {
         match note.event {
-            Event::Kafka(event) => self.logs.read(event, note.node, note.at, Clone::clone),
+            Event::Kafka(event) => {
+                self.has_unrecognized_retry |=
+                    kafka::Event::KINDS[event.kind()] == "RetryUnrecognized";
+                self.logs.read(event, note.node, note.at, Clone::clone);
+            }
             Event::ProducerStarted(setup) => {
                 self.setup = setup.clone();
                 if !setup.is_read_committed {

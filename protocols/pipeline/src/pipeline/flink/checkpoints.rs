@@ -30,6 +30,8 @@ pub(super) struct Checkpoints {
     last_id: u64,
     /// Whether all subtasks are running.
     is_started: bool,
+    /// How often that has become true.
+    starts: u64,
     /// Intervals that have ended without their checkpoint.
     requests: u32,
     pending: SortedMap<u64, Pending>,
@@ -74,16 +76,28 @@ impl Checkpoints {
         arm_interval(fx);
     }
 
-    /// Triggers the checkpoints that are due. The first follows a deployment by the minimum pause.
+    /// Starts the timer after the first two deployments. Flink then no longer stops it.
+    fn start(&mut self, fx: &mut Fx<'_>) {
+        let config = fx.config();
+        (self.is_started, self.starts) = (true, self.starts + 1);
+        // After a failure, the timer starts with the first task, so an immediate trigger finds
+        // others that do not run yet.
+        let is_one_task = config.flink.parallelism == 1 && !config.job.count;
+        match self.starts {
+            3.. => {}
+            _ if config.flink.min_pause > Span::ZERO => {
+                fx.arm(Timer::JobInterval, config.flink.min_pause);
+            }
+            2 if !is_one_task => arm_interval(fx),
+            _ => self.on_interval(fx),
+        }
+    }
+
+    /// Triggers the checkpoints that are due.
     pub(super) fn advance(&mut self, attempt: u64, regions: &[Region], fx: &mut Fx<'_>) {
         let config = &fx.config().flink;
         if !self.is_started && config.has_checkpoints() && regions.iter().all(Region::is_running) {
-            self.is_started = true;
-            if config.min_pause == Span::ZERO {
-                self.on_interval(fx);
-            } else {
-                fx.arm(Timer::JobInterval, config.min_pause);
-            }
+            self.start(fx);
         }
         while self.requests > 0
             && self.pending.len() + self.storing.len() < config.max_concurrent as usize

@@ -34,6 +34,7 @@ table! {
         /// Slots per worker. A slot runs one subtask of every operator. Default: unlimited; Flink's
         /// default is 1.
         #[serde(deserialize_with = "number_or_zero")]
+        #[schemars(extend("x-lenient" = true))]
         "taskmanager.numberOfTaskSlots" slots: Option<u32> = None,
         /// Time from the coordinator's start after which a lack of slots counts as a failure.
         /// Default 5m.

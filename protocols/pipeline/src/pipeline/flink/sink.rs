@@ -96,7 +96,7 @@ impl KafkaSink {
 
     /// Whether the sink accepts records.
     pub(super) fn is_ready(&self, clients: &Clients) -> bool {
-        !self.is_recovering() && !self.has_failed(clients)
+        !self.is_recovering() && !self.has_failed(clients) && !clients.is_blocked(self.writer)
     }
 
     pub(super) fn close(self, clients: &mut Clients, fx: &mut Fx<'_>) {

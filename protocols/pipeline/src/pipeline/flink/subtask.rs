@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use rehearsal_protocols_messaging::kafka::Offsets;
 use rehearsal_protocols_streaming::dataflow::operator::State;
 use rehearsal_protocols_streaming::windowing::Watermarks;
 use rehearsal_sim::sorted::SortedMap;
@@ -23,6 +24,8 @@ pub(super) struct Subtask {
     pub(super) region: usize,
     index: usize,
     pub(super) source: KafkaSource,
+    /// Its offsets in the last completed checkpoint.
+    committed: Offsets,
     /// One channel for each subtask of the region, and the one that was read last.
     pub(super) inputs: Vec<Input>,
     turn: usize,
@@ -81,6 +84,7 @@ impl Subtask {
             region,
             index,
             fails_at: failures.filter(|at| index == 0 && *at > fx.now()).min(),
+            committed: snapshot.source.offsets.clone(),
             source: KafkaSource::restore(snapshot.source, &snapshot.unsent, outputs, clients, fx),
             inputs,
             turn: 0,
@@ -112,6 +116,23 @@ impl Subtask {
     pub(super) fn deadlines(&self) -> impl Iterator<Item = LocalTime> {
         let buffers = self.source.outputs.iter().filter_map(Output::due);
         buffers.chain(self.fails_at).chain([self.busy_until])
+    }
+
+    pub(super) fn tick(&mut self, clients: &Clients, fx: &mut Fx<'_>) {
+        self.source.tick(fx);
+        clients.report_lags(self.source.reader, &self.committed, fx);
+    }
+
+    pub(super) fn on_checkpoint_complete(
+        &mut self,
+        id: u64,
+        clients: &mut Clients,
+        fx: &mut Fx<'_>,
+    ) {
+        if let Some(snapshot) = self.acknowledged.iter().find(|one| one.checkpoint == id) {
+            self.committed.clone_from(&snapshot.source.offsets);
+        }
+        self.sink.on_checkpoint_complete(id, clients, fx);
     }
 
     /// Starts a checkpoint at the source. Returns `false` if the trigger is a repeated one.

@@ -155,7 +155,7 @@ impl Application for TaskManager {
             }
             Message::CheckpointComplete { attempt, checkpoint } => {
                 for subtask in self.subtasks.values_mut().filter(|one| one.attempt == attempt) {
-                    subtask.sink.on_checkpoint_complete(checkpoint, &mut self.clients, fx);
+                    subtask.on_checkpoint_complete(checkpoint, &mut self.clients, fx);
                 }
             }
             Message::Data { channel, sequence, element } => {
@@ -181,7 +181,7 @@ impl Application for TaskManager {
         if self.last_heartbeat.take_if(|last| fx.now().since(*last) >= timeout).is_some() {
             self.fail_if(fx, |_, _, _| true);
         }
-        self.subtasks.values_mut().for_each(|subtask| subtask.source.tick(fx));
+        self.subtasks.values_mut().for_each(|subtask| subtask.tick(&self.clients, fx));
     }
 
     fn on_disconnect(&mut self, peer: NodeId, fx: &mut Fx<'_>) {

@@ -10,7 +10,7 @@ use rehearsal_sim::time::{LocalTime, Span};
 use rehearsal_sim::view::View;
 
 use super::{Batch, Logs, Task};
-use crate::pipeline::clients::{Clients, Reader};
+use crate::pipeline::clients::{Clients, Reader, report_lag};
 use crate::pipeline::job::Aggregator;
 use crate::pipeline::membership::{Membership, Process};
 use crate::pipeline::settings::StartingOffsets;
@@ -127,6 +127,9 @@ impl Driver {
             .iter()
             .map(|(partition, end)| end.saturating_sub(*offsets.entry(*partition).or_default()))
             .sum();
+        for (partition, end) in ends {
+            report_lag(*partition, end.saturating_sub(offsets[partition]), fx);
+        }
         let limit = fx.config().spark.max_offsets.map_or(total, |limit| limit.min(total));
         let mut maps = Vec::new();
         for (partition, offset) in

@@ -37,7 +37,8 @@ pub(crate) struct Instance {
     /// The record on which the thread is spending its cost, with its items.
     current: Option<(Polled, Vec<Item>)>,
     uncommitted: Offsets,
-    is_member: bool,
+    /// The first uncommitted offset of each task that has read records.
+    committed: Offsets,
     is_stopping: bool,
     is_commit_due: bool,
     /// Restarts since the last commit.
@@ -120,7 +121,7 @@ impl Instance {
             last_poll: fx.now(),
             current: None,
             uncommitted,
-            is_member: false,
+            committed: Offsets::new(),
             is_stopping: false,
             is_commit_due: false,
             restarts: 0,
@@ -139,7 +140,7 @@ impl Instance {
         self.clients.close_reader(Some(self.reader), fx);
         self.clients.close_writer(self.writer, fx);
         (self.reader, self.writer) = connect(&mut self.clients, fx);
-        (self.tasks, self.polled, self.uncommitted, self.commit, self.is_member) =
+        (self.tasks, self.polled, self.uncommitted, self.committed, self.commit) =
             Default::default();
         self.update_stores(fx);
     }
@@ -177,13 +178,11 @@ impl Instance {
         while let Some(event) = self.clients.consumer(self.reader).next_event() {
             any = true;
             match event {
-                ConsumerEvent::Assigned(tasks) => {
-                    self.tasks.extend(tasks);
-                    self.is_member = true;
-                }
+                ConsumerEvent::Assigned(tasks) => self.tasks.extend(tasks),
                 ConsumerEvent::Revoked(tasks) => {
                     self.begin_commit(fx);
                     self.tasks.retain(|task| !tasks.contains(task));
+                    self.committed.retain(|task, _| !tasks.contains(task));
                     self.polled.retain(|polled| !tasks.contains(&polled.partition));
                 }
                 ConsumerEvent::Committed(_) => self.end_commit(fx),
@@ -236,6 +235,11 @@ impl Instance {
             gauge_ms("commit_ms", fx.now().since(started), fx);
             fx.count("job_commits", 1);
             self.restarts = 0;
+            for (task, offset) in &mut self.committed {
+                let next = self.polled.iter().find(|polled| polled.partition == *task);
+                let position = self.clients.consumer(self.reader).position(*task);
+                *offset = next.map(|polled| polled.offset).or(position).unwrap_or(*offset);
+            }
             let written = Some(self.clients.take_written(self.writer));
             fx.note(Event::JobCommitted { offsets: Offsets::new(), written });
         }
@@ -258,6 +262,7 @@ impl Instance {
     /// Runs a task on some records. Returns `false` if it throws an exception, which ends the process.
     fn process(&mut self, polled: &Polled, items: &[Item], fx: &mut Fx<'_>) -> bool {
         let config = fx.config();
+        self.committed.entry(polled.partition).or_insert(polled.offset);
         self.uncommitted.insert(polled.partition, next_offset(polled));
         if is_forwarding(polled, config) {
             let records = items.iter().map(Item::encode).collect();
@@ -292,7 +297,7 @@ impl Instance {
     }
 
     pub(super) fn is_healthy(&self) -> bool {
-        self.is_member && self.status() != "restoring"
+        self.clients.is_stable(self.reader) && self.status() != "restoring"
     }
 
     pub(super) fn status(&self) -> &'static str {
@@ -326,6 +331,8 @@ impl Application for Instance {
         if timer == Timer::JobInterval {
             self.is_commit_due = true;
             arm_commit(fx);
+        } else if timer == Timer::JobTick {
+            self.clients.report_lags(self.reader, &self.committed, fx);
         }
     }
 
@@ -347,7 +354,8 @@ impl Application for Instance {
             self.handle_group_events(fx);
             self.is_commit_due |=
                 self.is_stopping || config.streams.commit_interval() == Span::ZERO;
-            if self.is_commit_due && self.clients.consumer(self.reader).member().is_some() {
+            let consumer = self.clients.consumer(self.reader);
+            if self.is_commit_due && consumer.member().is_some() && !consumer.is_rebalancing() {
                 self.begin_commit(fx);
             }
             self.continue_commit(fx);
@@ -355,7 +363,10 @@ impl Application for Instance {
                 return fx.exit("SIGTERM");
             }
             self.restore(fx);
-            if self.commit.is_some() || self.processor.is_busy {
+            if self.commit.is_some()
+                || self.processor.is_busy
+                || self.clients.is_blocked(self.writer)
+            {
                 return;
             }
             if self.poll(fx) {
