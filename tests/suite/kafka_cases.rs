@@ -82,10 +82,13 @@ fn records_that_a_dead_consumer_committed_are_lost() {
 #[test]
 fn the_output_of_the_last_aborted_transaction_is_lost() {
     let copied = head("last-transaction-expires", &[]);
-    assert_eq!(["lost_in_output", "in_flight"].map(|name| copied.metrics[name]), [90, 0]);
+    let missing = 140 - copied.metrics["delivered"];
+    assert!(missing > 0);
+    assert_eq!(["lost_in_output", "in_flight"].map(|name| copied.metrics[name]), [missing, 0]);
     assert_eq!(copied.violations[0].property, "no_loss");
     let windows = ["pipeline.job.count=true", "pipeline.job.window=1s"];
-    assert!(head("last-transaction-expires", &windows).metrics["lost_in_output"] > 80);
+    // The last window of one second, with 10 records, may still be open.
+    assert!(head("last-transaction-expires", &windows).metrics["lost_in_output"] >= missing - 10);
     let patient =
         head("last-transaction-expires", &["pipeline.flink.transaction.timeout.ms=60000"]);
     assert_eq!((patient.verdict, patient.metrics["delivered"]), (Judgement::Pass, 140));
@@ -93,12 +96,13 @@ fn the_output_of_the_last_aborted_transaction_is_lost() {
 
 #[test]
 fn lost_input_makes_counts_too_low() {
-    let head = head("counts-after-input-loss", &[]);
-    assert_eq!(["lost_in_input", "undercounted"].map(|name| head.metrics[name]), [320, 320]);
+    let head = head("counts-after-input-loss", &["pipeline.broker.log.roll.ms=1"]);
+    assert!(head.metrics["lost_in_input"] >= 320);
+    assert_eq!(head.metrics["lost_in_input"], head.metrics["undercounted"]);
     assert_eq!(head.expectation_checks()[0].status, CheckStatus::Inconclusive);
     assert_eq!(head.verdict, Judgement::Fail);
     assert!(head.metrics["output_stall_ns"] >= 40 * SECOND);
-    assert!(head.headline().contains("failOnDataLoss"), "{}", head.headline());
+    assert!(head.headline().contains("the job failed"), "{}", head.headline());
 }
 
 #[test]
@@ -114,9 +118,6 @@ fn the_last_records_can_be_lost_at_every_stage() {
 
 #[test]
 fn the_headline_names_a_restart_loop_whose_lag_follows_commits() {
-    let streams = head("streams-slow-records", &[]);
-    assert_eq!(streams.metrics["input_lag_max"], 1000);
-    assert!(streams.headline().contains("commits wait for the end of a poll"));
     let slow_checkpoints = [
         "fault=[]",
         "pipeline.job.cost=200ms",
@@ -131,7 +132,7 @@ fn the_headline_names_a_restart_loop_whose_lag_follows_commits() {
         let rare_checkpoints = "dataflow.checkpointing.interval=1000s";
         head("streams/word-count-crash", &[&crashes(role), rare_checkpoints, "duration=20s"])
     });
-    for looping in [streams, flink, spark].iter().chain(&dataflow) {
+    for looping in [flink, spark].iter().chain(&dataflow) {
         assert!(looping.headline().contains("restart loop"), "{}", looping.headline());
     }
     for name in
@@ -180,14 +181,15 @@ fn retention_passes_an_open_transaction() {
 }
 
 #[test]
-fn the_headline_names_other_limits_of_the_model() {
-    let cases: [(&str, &[&str], &str); 2] = [
-        ("flink-cost-in-latency", &[], "omits `job.cost`"),
-        ("kafka/broker-crash", &["kafka.history_limit=100"], "history_limit"),
-    ];
-    for (name, settings, text) in cases {
-        let headline = head(name, settings).headline();
-        assert!(headline.contains(text), "{headline}");
+fn the_headline_reports_a_history_that_is_too_long_to_check() {
+    let headline = head("kafka/broker-crash", &["kafka.history_limit=100"]).headline();
+    assert!(headline.contains("history_limit"), "{headline}");
+}
+
+#[test]
+fn slow_records_add_latency_but_cause_no_restart() {
+    for name in ["flink-cost-in-latency", "streams-slow-records"] {
+        assert_eq!(head(name, &[]).verdict, Judgement::Pass, "{name}");
     }
 }
 

@@ -286,6 +286,15 @@ impl Consumer {
         let (group, config) = (&mut self.group, &self.config);
         let is_member = matches!(group.phase, Phase::Stable | Phase::Rejoin | Phase::Assigned(_))
             && group.member.generation > 0;
+        // After a silent session, Java looks up its coordinator and reconnects before it can learn
+        // of its eviction. It keeps fetching meanwhile, so a consumer that was frozen reads a backlog.
+        let silence = fx.now().since(group.last_heartbeat.max(group.retry_at));
+        if is_member && silence >= config.session_timeout_ms.span() {
+            group.retry_at = fx.now() + self.discovery.backoff;
+            self.network.alarm.is_due(group.retry_at, fx);
+            self.discovery.forget_coordinator();
+            return None;
+        }
         if is_member
             && self.network.alarm.every(
                 config.heartbeat_interval_ms.span(),
