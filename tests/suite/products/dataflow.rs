@@ -1,1 +1,129 @@
-//! Cases whose outcomes were measured on the running product.
+//! `dataflow` against Flink 2.3.0: cases measured on a cluster, and behaviour read from its source.
+
+use std::path::Path;
+
+use rehearsal::sim::plan::Watch;
+use rehearsal::sim::record::{Head, Judgement};
+
+use super::load;
+
+/// A keyed count on two workers, with a checkpoint every 5 s.
+const JOB: &str = include_str!("../../cases/products/dataflow/kill-default-network.toml");
+
+#[track_caller]
+fn run(text: &str, set: &[&str]) -> Head {
+    let loaded = load(text, set).unwrap_or_else(|report| panic!("{report}"));
+    (loaded.entry.run)(&loaded.plan, 1, &Watch::QUIET).head
+}
+
+/// Runs `JOB` for 90 s with other faults and settings, and returns the named metrics.
+#[track_caller]
+fn measure<const N: usize>(faults: &str, set: &[&str], names: [&str; N]) -> [i64; N] {
+    let faults = format!("fault=[{faults}]");
+    let head = run(JOB, &[&["expect=[]", "duration=90s", &faults], set].concat());
+    assert_eq!(head.verdict, Judgement::Pass, "{:?}", head.violations);
+    names.map(|name| head.metrics[name])
+}
+
+#[test]
+fn measured_cases_have_flinks_outcome() {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cases/products/dataflow");
+    let files: Vec<_> = std::fs::read_dir(folder).unwrap().map(|one| one.unwrap().path()).collect();
+    assert_eq!(files.len(), 26);
+    for file in files {
+        let head = run(&std::fs::read_to_string(&file).unwrap(), &[]);
+        assert_eq!(head.verdict, Judgement::Pass, "{}: {:?}", file.display(), head.violations);
+    }
+}
+
+#[test]
+fn a_dead_workers_slots_are_used_until_it_is_unregistered() {
+    let failures = |fault, set| measure(fault, set, ["failures"])[0];
+    let (kill, replace) = ("{at='12s',kill='n2'}", "{at='12s',kill='n2',restart_after='1ms'}");
+    assert_eq!(failures(kill, &[]), 6);
+    assert_eq!(failures(replace, &[]), 6);
+    assert_eq!(failures(kill, &["dataflow.rpc_failure_threshold=1"]), 4);
+    assert_eq!(failures(kill, &["dataflow.rpc_failure_threshold=-1"]), 8);
+    assert_eq!(failures(kill, &["dataflow.backoff_multiplier=10"]), 3);
+    assert_eq!(failures(replace, &["dataflow.fixed_resource_id=true"]), 1);
+    assert_eq!(failures("{at='12s',stop='n2'}", &[]), 1);
+}
+
+#[test]
+fn tcp_backoff_decides_whether_a_partition_causes_a_restart() {
+    let partition = |length| {
+        let fault = format!("{{at='12s',isolate='n2',for='{length}'}}");
+        measure(&fault, &[], ["failures", "attempts"])
+    };
+    assert_eq!(partition("20s"), [0, 1]);
+    // The retransmission after 25.4 s is lost, and the next one follows the heartbeat timeout.
+    assert_eq!(partition("35s"), [1, 2]);
+}
+
+#[test]
+fn a_partitioned_worker_registers_again() {
+    let set = ["dataflow.slot_sharing=true", "dataflow.slots=1", "duration=150s"];
+    let names = ["failures", "attempts", "slots_missing_max"];
+    assert_eq!(measure("{at='12s',isolate='n2',for='70s'}", &set, names), [1, 2, 1]);
+}
+
+#[test]
+fn high_availability_recovers_the_job_after_the_lease() {
+    let recover = |signal: &str, set: &str| {
+        let fault = format!("{{at='12s',{signal}='leader',restart_after='1s'}}");
+        let [attempts, lag] = measure(&fault, &[set], ["attempts", "lag_ms_max"]);
+        assert_eq!(attempts, 2);
+        lag / 1000
+    };
+    // The last checkpoint and the last renewal of the 15 s lease are at 10 s.
+    for set in ["dataflow.high_availability=true", "cluster.coordinators=2"] {
+        assert_eq!(recover("kill", set), 14);
+        assert!(recover("stop", set) <= 3);
+    }
+    let set = ["cluster.coordinators=2", "dataflow.high_availability=false"];
+    let fault = "{at='12s',kill='leader',restart_after='1s'}";
+    assert_eq!(measure(fault, &set, ["attempts", "jobs_failed"]), [1, 1]);
+}
+
+#[test]
+fn slot_groups_decide_whether_a_channel_crosses_workers() {
+    let text = include_str!("../../cases/products/dataflow/backpressure-sender-buffers.toml");
+    let seconds = |set: &[&str]| run(text, set).metrics["checkpoint_ms_max"] / 1000;
+    let sharing = "dataflow.slot_sharing=true";
+    assert_eq!(seconds(&[sharing]), 9);
+    assert_eq!(seconds(&[sharing, "dataflow.tasks.counts.slot_group='rest'"]), 19);
+}
+
+#[test]
+fn tasks_fail_without_slots() {
+    let set = ["dataflow.slots=1", "dataflow.slot_request_timeout=10s", "dataflow.restart=never"];
+    assert_eq!(measure("", &set, ["jobs_failed", "slots_missing_max"]), [1, 2]);
+}
+
+#[test]
+fn one_operators_snapshot_time_delays_the_checkpoint() {
+    let [longest] = measure("", &["dataflow.tasks.counts.copying=2s"], ["checkpoint_ms_max"]);
+    assert!((2000..2100).contains(&longest), "{longest}");
+}
+
+#[test]
+fn planned_exceptions_restart_the_job_once_each() {
+    let set = ["dataflow.tasks.counts.fail_at=['10s','20s']"];
+    assert_eq!(measure("", &set, ["task_exceptions", "failures", "attempts"]), [2, 2, 3]);
+    let during_restart = run(JOB, &["fault=[]", "dataflow.tasks.counts.fail_at=['10s','10500ms']"]);
+    assert!(during_restart.headline().contains("`fail_at` time had no effect"));
+}
+
+#[test]
+fn invalid_settings_name_their_cause() {
+    for (set, message) in [
+        ("tasks.nobody.poison=1", "no operator `nobody`"),
+        ("tasks.counts.poison=1", "is not a source"),
+        ("rpc_failure_threshold=0", "at least 1, or -1"),
+        ("rpc_timeout=0s", "greater than zero"),
+        ("backoff_multiplier=0.5", "between 1 and 1000"),
+    ] {
+        let report = load(JOB, &[&format!("dataflow.{set}")]).err().expect(set);
+        assert!(report.contains(message), "{report}");
+    }
+}

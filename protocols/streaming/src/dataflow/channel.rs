@@ -137,6 +137,13 @@ impl Outgoing {
         }
     }
 
+    /// Closes the buffer if it can leave. Behind others that wait for credit, it keeps filling.
+    pub(super) fn flush(&mut self) {
+        if self.next == self.end() {
+            self.close(None);
+        }
+    }
+
     fn enqueue(&mut self, buffer: Buffer) {
         self.usage.add(self.end(), &buffer, self.next);
         self.kept.push_back(buffer);

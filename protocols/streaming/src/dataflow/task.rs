@@ -28,6 +28,7 @@ pub struct Task {
     pub(super) signs: Arc<Signs>,
     /// The deployment that it belongs to.
     pub(super) of: Arc<Deployment>,
+    is_sink: bool,
     pub(super) state: State,
     pub(super) inputs: Vec<Incoming>,
     /// One behind the other, in the order of [`super::graph::Task::outputs`].
@@ -93,6 +94,7 @@ impl Task {
             id,
             signs: Arc::new(Signs::of(graph, id, config.room())),
             of,
+            is_sink: graph.sink(id).is_some(),
             state: snapshot.state,
             inputs: heard.map(|(heard, waiting)| Incoming::new(heard, waiting)).collect(),
             outputs: snapshot.fed.into_iter().zip(capacities).map(out).collect(),
@@ -114,7 +116,7 @@ impl Task {
             held_since: None,
             committed: 0,
         };
-        if graph.sink(id).is_some() {
+        if task.is_sink {
             let restored = task.of.restore.map(|(checkpoint, _)| checkpoint);
             task.committed = restored.unwrap_or(0);
             task.mark(Mark::Resume(restored));
@@ -363,8 +365,11 @@ impl Task {
         }
     }
 
-    /// Puts a mark behind everything that was handed on.
+    /// Puts a mark behind everything that was handed on. An external system gets no watermarks.
     pub(super) fn mark(&mut self, mark: Mark) {
+        if self.is_sink && matches!(mark, Mark::Watermark(_) | Mark::Idle) {
+            return self.outputs.iter_mut().for_each(Outgoing::flush);
+        }
         self.outputs.iter_mut().for_each(|output| output.close(Some(mark)));
     }
 

@@ -448,7 +448,7 @@ impl Worker {
             Timer::Flush(id) => {
                 let Some(task) = self.tasks.get_mut(&id) else { return };
                 task.is_flushing = false;
-                task.outputs.iter_mut().for_each(|output| output.close(None));
+                task.outputs.iter_mut().for_each(super::channel::Outgoing::flush);
                 self.work(id, fx);
             }
             Timer::Ring(id) => {

@@ -117,7 +117,7 @@ fn without_checkpoints_a_crash_ends_the_job() {
 #[test]
 fn only_what_is_connected_starts_again() {
     let parts = |failover: &str| {
-        let mut plan = job(|table| {
+        let plan = job(|table| {
             table["failover"] = json!(failover);
             let log = json!({ "every": "2ms", "records": 5000 });
             table["operators"] = json!({
@@ -127,8 +127,7 @@ fn only_what_is_connected_starts_again() {
                 "b-out": operator(&["b"], "sink", json!("plain"), 1),
             });
         });
-        // Two tasks on n1, one on n2 and one on n3: the first part is on n1 and n2.
-        plan.faults[0].fault = Fault::Crash(Target::Nodes(vec![WORKERS[2]]));
+        // Each part is one chain, and the second is on the worker that crashes.
         let heads = holds(&plan, 5);
         heads.iter().map(|head| head.metrics["records_read"]).max().unwrap_or(0)
     };
@@ -235,12 +234,13 @@ fn its_bugs_are_found() {
 
 #[test]
 fn a_bounded_job_takes_its_last_checkpoint_at_once() {
-    for pause in ["0s", "5m"] {
+    // The first checkpoint follows the start of the job after the minimum pause.
+    for (pause, checkpoints) in [("0s", 2), ("5m", 1)] {
         let mut plan =
             job(|table| table["checkpointing"] = json!({ "interval": "20m", "min_pause": pause }));
         plan.faults.clear();
         plan.duration = Span::secs(11);
-        assert_eq!(holds(&plan, 1)[0].metrics["checkpoints"], 1);
+        assert_eq!(holds(&plan, 1)[0].metrics["checkpoints"], checkpoints);
     }
 }
 
