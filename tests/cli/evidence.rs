@@ -37,7 +37,7 @@ fn a_job_without_results_is_inconclusive() {
 #[test]
 fn a_weaker_guarantee_has_its_own_name() {
     let mode = "dataflow.checkpointing.mode=at-least-once";
-    let text = run(&["streams/word-count-crash", "--set", mode], 1, "overcounted: 277");
+    let text = run(&["streams/word-count-crash", "--set", mode], 1, "overcounted: 166");
     assert!(text.contains("holds         at-least-once results "), "{text}");
     assert!(!text.contains("holds         results_exactly_once"), "{text}");
 }
@@ -65,7 +65,7 @@ fn json_has_the_evidence_apart_from_the_metrics() {
     let run = Place::new().run(&["run", &case("job-hangs"), "--json"]).exits(3).json();
     assert_eq!(
         run["evidence"]["properties"][0],
-        json!({"name": "consistent_cut", "status": "holds", "examined": 4, "unit": "checkpoints"})
+        json!({"name": "consistent_cut", "status": "holds", "examined": 5, "unit": "checkpoints"})
     );
     assert_eq!(run["evidence"]["properties"][1]["status"], "not_exercised");
     assert_eq!(run["evidence"]["expectations"][0]["examined"], 0);

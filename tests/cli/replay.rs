@@ -146,7 +146,7 @@ fn raft_is_described_in_standard_terms() {
 
 #[test]
 fn a_stream_job_shows_its_status_and_checkpoints() {
-    let expected = ["job::status running", "landmark::checkpoint 4", "backpressured tasks 0 of 3"];
+    let expected = ["job::status running", "landmark::checkpoint 5", "backpressured tasks 0 of 3"];
     let commands = "until n2 crashes\nstate coordinator1\nstate n1\n";
     assert_prints("streams/word-count-crash", commands, &expected);
 }

@@ -10,9 +10,10 @@ fn latency_follows_the_checkpoint_interval_in_every_command() {
     let matrix = "run job.toml --matrix dataflow.checkpointing.interval=500ms,1s --seeds 1";
     let all = place.run_line(&format!("{matrix} --json --export out")).exits(0).json();
     let csv = place.read("out/p50-end-to-end-latency-by-dataflow-checkpointing-interval.csv");
-    // The job also commits when its input ends, so the median wait is half an interval, plus transit.
+    // Of 3 s of input, the first 200 ms commit when the job starts. The rest takes 6 or 3 checkpoints,
+    // so the median waits 1300 ms / 6 or 1300 ms / 3, plus transit.
     let medians = column(&csv, "p50");
-    assert!((250.0..270.0).contains(&medians[0]) && (500.0..520.0).contains(&medians[1]), "{csv}");
+    assert!((217.0..237.0).contains(&medians[0]) && (433.0..453.0).contains(&medians[1]), "{csv}");
     let traced = place.run_line("run job.toml --seed 1 --json").exits(0).json();
     for metric in ["latency_p50_ns", "latency_p99_ns"] {
         assert_eq!(traced["metrics"][metric], all["points"][1]["metrics"][metric]);
@@ -27,6 +28,7 @@ fn a_latency_bound_needs_output() {
     let job = place.read("job.toml").replace("records = 600, ", "");
     place.write("job.toml", job + "[[expect]]\nmetric.latency_p99_ns = { max = 1000 }\n");
     place.run_line("run job.toml --set duration=2s").exits(1);
-    let out = place.run_line("run job.toml --set duration=500ms").exits(3).out;
+    let uncommitted = "run job.toml --set duration=500ms --set dataflow.checkpointing.min_pause=1s";
+    let out = place.run_line(uncommitted).exits(3).out;
     assert!(out.contains("no latency was measured"), "{out}");
 }

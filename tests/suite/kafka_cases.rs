@@ -129,8 +129,9 @@ fn the_headline_names_a_restart_loop_whose_lag_follows_commits() {
         |role| format!("fault=[{{ every = '900ms', crash = '{role}', restart_after = '500ms' }}]");
     let spark = head("pipeline/spark", &[&crashes("coordinators")]);
     let dataflow = ["workers", "coordinators"].map(|role| {
-        let rare_checkpoints = "dataflow.checkpointing.interval=1000s";
-        head("streams/word-count-crash", &[&crashes(role), rare_checkpoints, "duration=20s"])
+        let rare_checkpoints = "dataflow.checkpointing.min_pause=1000s";
+        let (available, lease) = ("dataflow.high_availability=true", "dataflow.lease=300ms");
+        head("streams/word-count-crash", &[&crashes(role), rare_checkpoints, available, lease])
     });
     for looping in [flink, spark].iter().chain(&dataflow) {
         assert!(looping.headline().contains("restart loop"), "{}", looping.headline());

@@ -46,7 +46,8 @@ pub(super) fn assess(config: &Config, run: &mut Assessment) {
     if status != JobStatus::Finished {
         run.warn_of("slots_missing_max", "task slots were missing");
     }
-    if run.metric("task_exceptions") < run.metric("task_exceptions_planned_max") {
+    let thrown = run.metric("task_exceptions") - run.metric("poison_records_read");
+    if thrown < run.metric("task_exceptions_planned_max") {
         run.warn("a `fail_at` time had no effect, because its task was not running");
     }
     run.scheduled("savepoints", config.savepoints.iter().copied());

@@ -47,7 +47,7 @@ pub(super) struct Options {
     slot_request_timeout: Option<Span>,
     /// Whether a restarted worker keeps its ID, and so replaces its old registration at once
     /// (`taskmanager.resource-id`). Default: it gets a new ID after `kill` or `stop`, as in
-    /// Flink 2.3, and keeps its ID after `crash`.
+    /// Flink 2.3, and keeps its ID after `crash` or `power_off`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) fixed_resource_id: Option<bool>,
     /// Placement, snapshot time and exceptions of single operators, by operator name.

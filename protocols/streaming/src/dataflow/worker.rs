@@ -408,6 +408,7 @@ impl Worker {
         let mut again = task.read(fx);
         if task.clerk.is_poisoned {
             let attempt = task.of.attempt;
+            fx.count("task_exceptions", 1);
             fx.count("poison_records_read", 1);
             return self.fail(attempt, fx);
         }
