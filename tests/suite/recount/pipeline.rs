@@ -131,8 +131,8 @@ pub(super) fn recount(drains: bool, run: &Record) -> Recount {
         ("output_lag_max", lag(1)),
         ("consumer_lag_max", either),
     ];
-    // The trace does not show which records wait in an open window.
-    if !replay.has_windows {
+    // The trace does not show which records wait in an open window, or in a job that has failed.
+    if !replay.has_windows && !run.head.headline().contains("the job failed") {
         let (acknowledged, all) = if drains { replay.undelivered() } else { (0, 0) };
         let waits = replay.waits(drains, run.head.virtual_ns);
         recount.push(("lost", acknowledged..=all));
