@@ -96,13 +96,24 @@ fn the_output_of_the_last_aborted_transaction_is_lost() {
 
 #[test]
 fn lost_input_makes_counts_too_low() {
-    let head = head("counts-after-input-loss", &["pipeline.broker.log.roll.ms=1"]);
-    assert!(head.metrics["lost_in_input"] >= 320);
-    assert_eq!(head.metrics["lost_in_input"], head.metrics["undercounted"]);
-    assert_eq!(head.expectation_checks()[0].status, CheckStatus::Inconclusive);
-    assert_eq!(head.verdict, Judgement::Fail);
-    assert!(head.metrics["output_stall_ns"] >= 40 * SECOND);
-    assert!(head.headline().contains("the job failed"), "{}", head.headline());
+    for fails in [true, false] {
+        let head =
+            head("counts-after-input-loss", &[&format!("pipeline.spark.failOnDataLoss={fails}")]);
+        let [lost, low] = ["lost_in_input", "undercounted"].map(|name| head.metrics[name]);
+        // A failed query reads none of the 560 records that follow the crash.
+        assert!(lost == low && lost > 300 && (lost == 560) == fails, "{lost}, {low}");
+        assert_eq!(head.metrics.get("jobs_failed") == Some(&1), fails);
+        assert_eq!(head.expectation_checks()[0].status, CheckStatus::Inconclusive);
+        assert_eq!(head.verdict, Judgement::Fail);
+        assert!(head.metrics["output_stall_ns"] >= 40 * SECOND);
+    }
+}
+
+#[test]
+fn processing_cost_delays_results_but_not_commits() {
+    for name in ["flink-cost-in-latency", "streams-slow-records"] {
+        assert_eq!(head(name, &[]).verdict, Judgement::Pass, "{name}");
+    }
 }
 
 #[test]

@@ -39,7 +39,7 @@ fn required_roles_need_a_node() {
 
 #[test]
 fn state_per_node_pair_is_limited() {
-    boundary("pipeline", "pipeline.streams.commit.interval.ms = @", ["1", "0"], "at least 1");
+    boundary("pipeline", "pipeline.streams.transaction.timeout.ms = @", ["1", "0"], "at least 1");
     boundary("pipeline", "pipeline.broker.num.partitions = @", ["1024", "1025"], "limit is 1024");
     boundary("kafka", "kafka.broker.num.partitions = @", ["10000", "10001"], "limit is 10000");
     let two = "kafka.topic = [{ name = 'a', partitions = 9000 }, { name = 'b', partitions = @ }]";

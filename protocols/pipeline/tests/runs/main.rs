@@ -27,7 +27,9 @@ fn run(
     let mut table = json!({
         "engine": engine,
         "input": { "start": "8s", "every": "100ms", "records": 100 },
+        "broker": { "offsets.topic.replication.factor": 1, "group.min.session.timeout.ms": 4000 },
         "consumer": { "auto.offset.reset": "earliest", "session.timeout.ms": 4000 },
+        "flink": { "heartbeat.interval": "1s" },
         "streams": { "commit.interval.ms": 1000 },
         "spark": { "trigger": "250ms" },
     });
@@ -103,7 +105,12 @@ fn at_least_once_replay_overcounts_only_with_a_changelog() {
 fn a_failed_flink_job_stays_failed() {
     let faults = vec![crash(WORKER, 11_990, true), crash(COORDINATOR, 14_000, true)];
     let metrics = run("flink", faults, |table| {
-        table["flink"] = json!({ "restart-strategy": { "never": {} } });
+        table["flink"] = json!({
+            "restart-strategy": { "never": {} },
+            "heartbeat.interval": "200ms",
+            "high-availability.type": "kubernetes",
+            "high-availability.kubernetes.leader-election.lease-duration": "1s",
+        });
     });
     assert_eq!([metrics["jobs_failed"], metrics["delivered"]], [1, 40]);
 }

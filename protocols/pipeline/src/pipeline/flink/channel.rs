@@ -67,9 +67,10 @@ impl Output {
         Output { id, peer, credits, open, due, watermark, queue, sent, credited, stalled_ticks }
     }
 
-    /// The sender's finished buffers. A receiver in the same process reads them in place.
+    /// The sender's buffers in use, including the open one. A receiver in the same process reads them in place.
     pub(super) fn backlog(&self, fx: &Fx<'_>) -> usize {
-        buffers(&self.queue) + if self.peer == fx.me() { buffers(&self.sent) } else { 0 }
+        let unread = if self.peer == fx.me() { buffers(&self.sent) } else { 0 };
+        buffers(&self.queue) + unread + usize::from(!self.open.is_empty())
     }
 
     /// The number of items that finish the open buffer.

@@ -67,8 +67,11 @@ impl KafkaSource {
             return usize::from(backlogs().all(|backlog| backlog == 0));
         }
         let pool = EXCLUSIVE_BUFFERS * self.outputs.len() + FLOATING_BUFFERS;
-        if backlogs().sum::<usize>() >= pool || backlogs().any(|backlog| backlog >= MAX_BACKLOG) {
-            return 0;
+        let free = pool.saturating_sub(backlogs().sum());
+        let free = free.min(MAX_BACKLOG.saturating_sub(backlogs().max().unwrap_or(0)));
+        if free <= self.outputs.len().min(MAX_BACKLOG - 2) {
+            // The record that opens the last buffer stops the source.
+            return free.min(1);
         }
         let items = self.outputs.iter().map(|output| output.room(fx)).min().unwrap_or(0);
         (items / usize::try_from(job.split).unwrap_or(usize::MAX)).max(1)
