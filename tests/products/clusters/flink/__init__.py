@@ -1,0 +1,1 @@
+"""Records `dataflow` scenarios, and `pipeline` scenarios that use Flink, on a standalone Flink cluster."""
