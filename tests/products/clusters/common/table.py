@@ -93,9 +93,9 @@ class Table:
 
     def duration(self, key: str, default: float | None = None) -> float:
         """A fixed duration, in seconds."""
+        value = self.value(key, default)
         if default is not None and not self.has(key):
             return default
-        value = self.value(key)
         seconds = parse_duration(value) if isinstance(value, str) else None
         if seconds is None:
             raise self.refusal(key, f'expected a fixed duration such as "1.5s", found {value!r}')

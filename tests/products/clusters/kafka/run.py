@@ -36,7 +36,7 @@ class KafkaRun:
             faults += clients.private_faults()
             for node in clients.nodes:
                 if not clients.starts_late(node):
-                    clients.start(node, schedule.zero_ns, 0)
+                    schedule.at(0, partial(clients.start, node, schedule.zero_ns, 0))
             for topic in clients.plan.topics:
                 if topic.grow_at is not None:
                     schedule.at(topic.grow_at, partial(self._grow, clients.prefix, topic))

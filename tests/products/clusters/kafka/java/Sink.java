@@ -20,7 +20,7 @@ import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 /** The consuming application: a poll loop that processes records and commits their offsets. */
 final class Sink extends Application implements ConsumerRebalanceListener {
     private static final String EVENT_LOG = "recorder.event.log";
-    private static final Duration POLL_TIMEOUT = Duration.ofSeconds(1);
+    private static final Duration POLL_TIMEOUT = Duration.ofMillis(100);
 
     private final Consumer<byte[], byte[]> consumer;
     private final List<String> topics;
