@@ -148,7 +148,7 @@ class FlinkExperiment(Experiment):
         }
         sent, reads, exceptions = (metrics.until(journal(name), end) for name in ("sent", "reads", "exceptions"))
         if job.kafka:
-            figures |= {"job_restarts": restarts, "job_commits": len(checkpoints)}
+            figures |= {"job_restarts": restarts + history.recoveries(), "job_commits": len(checkpoints)}
             figures |= {"commit_ms_max": max(checkpoints)} if checkpoints else {}
             figures |= metrics.pipeline_metrics(sent, journal("acks"), journal("results"), end, report)
         else:

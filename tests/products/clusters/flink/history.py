@@ -64,6 +64,10 @@ class History:
         """Flink's `numRestarts`. The exponential strategy does not count failures while a restart is pending."""
         return self.count("RESTARTING") if merges_failures else len(self._find(r"\d+ tasks will be restarted"))
 
+    def recoveries(self) -> int:
+        """How often a new JobMaster took over the job."""
+        return len(self._find(r"Job .* switched from state CREATED to RUNNING")[1:])
+
     def checkpoint_durations_ms(self) -> list[int]:
         return [int(match[1]) for _, match in self._find(r"Completed checkpoint .*checkpointDuration=(\d+)")]
 
