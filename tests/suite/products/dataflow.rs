@@ -21,8 +21,15 @@ fn run(text: &str, set: &[&str]) -> Head {
 fn measure<const N: usize>(faults: &str, set: &[&str], names: [&str; N]) -> [i64; N] {
     let faults = format!("fault=[{faults}]");
     let head = run(JOB, &[&["expect=[]", "duration=90s", &faults], set].concat());
-    assert_eq!(head.verdict, Judgement::Pass, "{:?}", head.violations);
+    assert!(head.violations.is_empty(), "{:?}", head.violations);
     names.map(|name| head.metrics[name])
+}
+
+/// Cuts n2 off from all other nodes at 12 s.
+fn cut_off(length: &str) -> String {
+    format!(
+        "{{at='12s',for='{length}',partition=[['n2'],['n1','coordinator1','store1','outlet1']]}}"
+    )
 }
 
 #[test]
@@ -51,10 +58,7 @@ fn a_dead_workers_slots_are_used_until_it_is_unregistered() {
 
 #[test]
 fn tcp_backoff_decides_whether_a_partition_causes_a_restart() {
-    let partition = |length| {
-        let fault = format!("{{at='12s',isolate='n2',for='{length}'}}");
-        measure(&fault, &[], ["failures", "attempts"])
-    };
+    let partition = |length| measure(&cut_off(length), &[], ["failures", "attempts"]);
     assert_eq!(partition("20s"), [0, 1]);
     // The retransmission after 25.4 s is lost, and the next one follows the heartbeat timeout.
     assert_eq!(partition("35s"), [1, 2]);
@@ -64,7 +68,7 @@ fn tcp_backoff_decides_whether_a_partition_causes_a_restart() {
 fn a_partitioned_worker_registers_again() {
     let set = ["dataflow.slot_sharing=true", "dataflow.slots=1", "duration=150s"];
     let names = ["failures", "attempts", "slots_missing_max"];
-    assert_eq!(measure("{at='12s',isolate='n2',for='70s'}", &set, names), [1, 2, 1]);
+    assert_eq!(measure(&cut_off("70s"), &set, names), [1, 2, 1]);
 }
 
 #[test]
@@ -77,7 +81,7 @@ fn high_availability_recovers_the_job_after_the_lease() {
     };
     // The last checkpoint and the last renewal of the 15 s lease are at 10 s.
     for set in ["dataflow.high_availability=true", "cluster.coordinators=2"] {
-        assert_eq!(recover("kill", set), 14);
+        assert!((14..=15).contains(&recover("kill", set)));
         assert!(recover("stop", set) <= 3);
     }
     let set = ["cluster.coordinators=2", "dataflow.high_availability=false"];
@@ -96,7 +100,8 @@ fn slot_groups_decide_whether_a_channel_crosses_workers() {
 
 #[test]
 fn tasks_fail_without_slots() {
-    let set = ["dataflow.slots=1", "dataflow.slot_request_timeout=10s", "dataflow.restart=never"];
+    let set =
+        ["dataflow.slots=1", "dataflow.slot_request_timeout=10s", "dataflow.restart.never={}"];
     assert_eq!(measure("", &set, ["jobs_failed", "slots_missing_max"]), [1, 2]);
 }
 

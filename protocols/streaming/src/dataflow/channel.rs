@@ -40,7 +40,7 @@ pub struct Outgoing {
     doubtful: u64,
     /// Whether the first buffer is to be sent again at once: the one before it had been lost.
     is_due: bool,
-    /// What was sent, for the books of checkpoints.
+    /// What was sent, for checkpoint accounting.
     pub(super) sent: Books,
 }
 
@@ -246,7 +246,7 @@ pub struct Incoming {
     batches: u32,
     /// Whether a barrier holds it back.
     pub(super) is_blocked: bool,
-    /// What was worked off, for the books of checkpoints.
+    /// What was worked off, for checkpoint accounting.
     pub(super) heard: Books,
     /// What the sender was told last.
     told: Option<(u64, u64)>,

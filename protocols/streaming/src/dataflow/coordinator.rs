@@ -39,6 +39,8 @@ pub struct Coordinator {
     pub(super) started: Option<LocalTime>,
     pub(super) regions: Vec<Region>,
     pub(super) workers: Registry,
+    /// When it last requested heartbeats.
+    polled: LocalTime,
     pub(super) slots: Slots,
     pub(super) checkpoints: Checkpoints,
     /// Sinks that have reached the end of their streams, and what they have committed.
@@ -122,6 +124,7 @@ impl Coordinator {
             started: None,
             regions: vec![Region::Gathering(fx.now()); fx.config().graph(savepoints).regions],
             workers: Registry::default(),
+            polled: LocalTime(0),
             slots: Slots::default(),
             checkpoints: Checkpoints::new(term),
             ended: SortedMap::new(),
@@ -184,6 +187,11 @@ impl Coordinator {
                 {
                     fx.send(from, Message::Slowest { attempt, watermark: *slowest });
                 }
+            }
+            // A source measures its own lag, but only while it reads and its clock runs.
+            Message::Slowest { attempt, watermark } if self.region_at(attempt).is_some() => {
+                let polled = EventTime::default().plus(Span(self.polled.0));
+                fx.gauge("lag_ms", polled.0.saturating_sub(watermark.0).max(0));
             }
             Message::Kept(Done::Newest(outcome)) if self.unstored == Some(outcome) => {
                 self.unstored = None;
@@ -326,6 +334,7 @@ impl Coordinator {
             Timer::Repeat => self.repeat(fx),
             Timer::Beat => {
                 fx.arm(Timer::Beat, fx.config().heartbeat);
+                self.polled = fx.now();
                 for worker in self.workers.request_heartbeats(self.term(), fx) {
                     self.on_heartbeat_refused(worker, fx);
                 }

@@ -154,7 +154,8 @@ pub enum Message {
     Complete(Cut),
     /// Up to where a source has read, by event time.
     Reached { attempt: u64, task: usize, watermark: EventTime },
-    /// Up to where the slowest has.
+    /// From the coordinator, up to where the slowest has. With a worker's heartbeat, the time at
+    /// which its oldest unread record was written.
     Slowest { attempt: u64, watermark: EventTime },
     /// A worker's tasks of an attempt have failed, or it has none. `by_itself` marks a failure that
     /// neither a fault nor a planned exception explains.

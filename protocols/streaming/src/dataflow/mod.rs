@@ -147,7 +147,7 @@ impl protocol::Role for Role {
     ];
 }
 
-/// What a node may set to ring.
+/// Identifies one of a node's timers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[allow(missing_docs)]
 pub enum Timer {
@@ -250,7 +250,7 @@ pub enum Event {
         /// How far the task's stream was complete.
         complete: EventTime,
     },
-    /// Some tasks can not go on.
+    /// Tasks have failed.
     Failed {
         /// Why.
         why: &'static str,
@@ -434,7 +434,7 @@ impl Protocol for Dataflow {
             }
             (Dataflow::Worker(worker), Input::Timer(timer)) => worker.on_timer(timer, fx),
             (Dataflow::Worker(worker), Input::Refused { kind, quote, .. }) => {
-                worker.on_refused(kind, quote, fx)
+                worker.on_refused(kind, quote, fx);
             }
             (Dataflow::Coordinator(coordinator), Input::Message { from, body }) => {
                 coordinator.on_message(from, &body, fx);

@@ -9,6 +9,7 @@ use super::options::Options;
 use super::retry::Retry;
 use super::worker::{Worker, tell};
 use super::{Fx, Kept, Role, Timer};
+use crate::windowing::EventTime;
 
 /// The longest wait between registration attempts (Flink 2.3, `cluster.registration.max-timeout`).
 const MAX_REGISTRATION_TIMEOUT: Span = Span::secs(30);
@@ -75,15 +76,22 @@ impl Worker {
         true
     }
 
-    /// Answers a heartbeat request, and reports the running attempts so that stale ones are cancelled.
+    /// Answers a heartbeat request, with the running attempts and the progress of their sources.
     pub(super) fn on_heartbeat(&mut self, from: NodeId, term: u64, fx: &mut Fx<'_>) {
         if !self.follow(from, term, fx) {
             return;
         }
         fx.send(from, Message::Here(self.session.life));
         for of in self.deployments.values() {
-            if self.tasks.values().any(|task| task.of.attempt == of.attempt && task.is_going) {
-                fx.send(from, Message::Going(of.attempt));
+            let attempt = of.attempt;
+            let running =
+                self.tasks.values().filter(|task| task.of.attempt == attempt && task.is_going);
+            if running.clone().next().is_some() {
+                fx.send(from, Message::Going(attempt));
+            }
+            if let Some(oldest) = running.filter_map(|task| task.oldest_unread(fx)).min() {
+                let watermark = EventTime::default().plus(oldest);
+                fx.send(from, Message::Slowest { attempt, watermark });
             }
         }
         self.tasks.values().for_each(|task| Worker::ended(task, fx));

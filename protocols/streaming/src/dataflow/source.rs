@@ -116,7 +116,8 @@ impl Task {
         if self.busy.is_some() {
             return None; // its timer will tell
         }
-        self.clerk.lag = self.lag(log, fx);
+        let age = |written: Span| Span(fx.now().0.saturating_sub(written.0));
+        self.clerk.lag = self.oldest_unread(fx).map_or(Span::ZERO, age);
         let may_read = !fx.config().has_batches() || self.clerk.batch.is_some();
         let one_by_one = log.source.watermark_every == Span::ZERO;
         let most = if one_by_one { 1 } else { fx.config().full().max(64) };
@@ -157,12 +158,12 @@ impl Task {
         Some(Span(next.min(again.map_or(u64::MAX, |span| span.0)).max(1)))
     }
 
-    /// How long the oldest record has been there that it has not read.
-    fn lag(&self, log: &Log, fx: &Fx<'_>) -> Span {
-        let State::Read(parts) = &self.state else { return Span::ZERO };
+    /// Of a source: when the oldest record that it has not read was written, or will be.
+    pub(super) fn oldest_unread(&self, fx: &Fx<'_>) -> Option<Span> {
+        let action = &fx.config().graph(self.of.savepoints).step(self.id).action;
+        let (Action::Source(log), State::Read(parts)) = (action, &self.state) else { return None };
         let open = parts.iter().filter(|part| part.next < log.end(part.partition));
-        let oldest = open.map(|part| log.written(part.partition, part.next).0).min();
-        Span(oldest.map_or(0, |oldest| fx.now().0.saturating_sub(oldest)))
+        open.map(|part| log.written(part.partition, part.next)).min()
     }
 
     /// Up to where it has read: the least of its parts that have not ended.

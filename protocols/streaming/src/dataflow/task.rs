@@ -57,7 +57,7 @@ pub struct Task {
     /// Whether it may read; sources wait until all tasks are there.
     pub(super) is_going: bool,
     pub(super) clerk: Clerk,
-    /// Since when it can not go on because those behind it have no room, as far as that is told.
+    /// The start of the backpressure that is not reported yet.
     held_since: Option<LocalTime>,
     /// Of a sink: the newest checkpoint of which it has told the world outside that it is complete.
     pub(super) committed: u64,

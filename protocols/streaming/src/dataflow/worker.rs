@@ -118,11 +118,7 @@ impl Worker {
             Message::Go(attempt) => self.go(from, attempt, fx),
             Message::Cancel(attempt) => self.on_cancel(from, attempt, fx),
             Message::Lost { attempt, .. } => self.fail(attempt, fx),
-            Message::Trigger(cut) => {
-                if self.trigger(&cut, fx) {
-                    fx.send(from, Message::Trigger(cut));
-                }
-            }
+            Message::Trigger(cut) => self.trigger(from, cut, fx),
             Message::Records { way, number, buffer } => {
                 let graph = fx.config().graph(way.savepoints as usize);
                 let channel = way.channel as usize;
@@ -205,9 +201,9 @@ impl Worker {
         }
     }
 
-    /// Sources put barriers between their records, or begin a batch that ends with one. Returns `false`
-    /// if a source is still reading an earlier batch.
-    fn trigger(&mut self, cut: &Cut, fx: &mut Fx<'_>) -> bool {
+    /// Sources put barriers between their records, or begin a batch that ends with one. The trigger stays
+    /// unacknowledged while a source still reads an earlier batch.
+    fn trigger(&mut self, from: NodeId, cut: Cut, fx: &mut Fx<'_>) {
         let is_asked = |task: &&Task| {
             let region = cut.attempts.get(task.of.region);
             task.inputs.is_empty() && task.is_going && region == Some(&task.of.attempt)
@@ -223,14 +219,16 @@ impl Worker {
                 task.plan_batch(cut.checkpoint, fx);
                 self.read(id, fx);
             } else if !is_known {
-                let Cut { checkpoint, is_savepoint, .. } = *cut;
+                let Cut { checkpoint, is_savepoint, .. } = cut;
                 let latest = task.latest();
                 task.snapshot(Barrier { checkpoint, is_savepoint, latest }, fx);
                 task.is_going = !is_savepoint;
                 self.settle(id, fx);
             }
         }
-        is_accepted
+        if is_accepted {
+            fx.send(from, Message::Trigger(cut));
+        }
     }
 
     /// Has a snapshot kept.
