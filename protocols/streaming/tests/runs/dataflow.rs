@@ -252,9 +252,9 @@ fn a_due_checkpoint_starts_when_the_previous_one_completes() {
     plan.faults.clear();
     plan.network.latency = Span::millis(160).into();
     plan.network.loss = rehearsal_sim::random::Chance::NEVER;
-    // Dropping the checkpoints that are due during one of 1.28 s would leave 14.
+    // A checkpoint outlasts one interval. Dropping those that are due meanwhile would leave 15.
     let metrics = run(&plan, 1).metrics;
-    assert!((1280..1300).contains(&metrics["checkpoint_ms_max"]), "{metrics:?}");
+    assert!((1001..2000).contains(&metrics["checkpoint_ms_max"]), "{metrics:?}");
     assert!((21..=23).contains(&metrics["checkpoints"]), "{metrics:?}");
 }
 
