@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use rehearsal_sim::kinds;
 use rehearsal_sim::protocol::NodeId;
-use rehearsal_sim::time::Span;
+use rehearsal_sim::time::{LocalTime, Span};
 
-use super::config::{Acks, IsolationLevel};
+use super::config::{Acks, IsolationLevel, RemoteAssignor};
 use super::metadata::Metadata;
 use super::record::Batch;
-use super::{GroupMember, Offsets, ProducerId, Subscription, TopicPartition};
+use super::{GroupMember, Offsets, ProducerId, Subscription, TopicId, TopicPartition};
 
 pub(super) type PerPartition<T> = Vec<(TopicPartition, T)>;
 
@@ -54,6 +54,7 @@ pub(super) enum Request {
     SyncGroup(GroupMember, Vec<(u64, Vec<TopicPartition>)>),
     Heartbeat(GroupMember),
     LeaveGroup(GroupMember),
+    ConsumerGroupHeartbeat(GroupMember, GroupHeartbeat),
     OffsetFetch(GroupMember, Vec<TopicPartition>),
     OffsetCommit(GroupMember, Offsets),
     TxnOffsetCommit {
@@ -107,6 +108,7 @@ kinds!(Request {
     ApiVersions,
     BrokerRegistration,
     ControlledShutdown,
+    ConsumerGroupHeartbeat,
 });
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -124,6 +126,12 @@ pub(super) enum Response {
         members: Vec<(u64, Subscription)>,
     },
     Assignment(Vec<TopicPartition>),
+    /// The partitions that a member may use now, and its next heartbeat interval.
+    MemberAssignment {
+        epoch: u64,
+        interval: Span,
+        partitions: Vec<TopicPartition>,
+    },
     CommittedOffsets(Offsets),
     ProducerEpoch(ProducerId),
     /// Not part of Kafka's protocol. It stands for this broker's TCP acknowledgement of a write
@@ -142,6 +150,7 @@ kinds!(Response {
     CommittedOffsets,
     ProducerEpoch,
     TcpAck,
+    MemberAssignment,
 });
 
 impl Response {
@@ -183,6 +192,10 @@ pub(super) enum Error {
     UnknownMemberId,
     IllegalGeneration,
     RebalanceInProgress,
+    FencedMemberEpoch,
+    StaleMemberEpoch,
+    UnreleasedInstanceId,
+    InconsistentGroupProtocol,
     UnstableOffsetCommit,
     ProducerFenced,
     CoordinatorFenced,
@@ -208,12 +221,34 @@ pub(super) struct Join {
     pub(super) may_resume: bool,
 }
 
+/// A heartbeat of the consumer protocol. A member joins by sending one in epoch 0.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) enum GroupHeartbeat {
+    /// `owned` is sorted.
+    Active {
+        settings: MemberSettings,
+        owned: Vec<TopicPartition>,
+    },
+    Leave,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct MemberSettings {
+    /// Stands for the `group.instance.id` of a static member.
+    pub(super) instance: Option<NodeId>,
+    pub(super) topics: Vec<TopicId>,
+    pub(super) assignor: Option<RemoteAssignor>,
+    pub(super) rebalance_timeout: Span,
+}
+
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) struct Fetch {
     pub(super) reader: Reader,
     pub(super) max_wait: Span,
     pub(super) min_bytes: u64,
     pub(super) max_bytes: u64,
+    /// The wall-clock time to look up for a position that is out of range, like `ListOffsets`.
+    pub(super) reset_to: Option<LocalTime>,
     /// Sorted by partition.
     pub(super) positions: Vec<Position>,
 }
@@ -247,6 +282,8 @@ pub(super) struct Fetched {
     pub(super) high_watermark: u64,
     /// Not part of Kafka's protocol. It lets the next leader continue the plot of the fetch lag.
     pub(super) consumed: Option<u64>,
+    /// The first record created at or after [`Fetch::reset_to`].
+    pub(super) reset_offset: Option<u64>,
     pub(super) data: Data,
 }
 

@@ -43,6 +43,8 @@ pub(super) const ALL: &[&str] = &[
     "records_too_large",
     "sends_timed_out",
     "joins_refused",
+    "protocols_refused",
+    "instance_ids_unreleased",
     "writeback_stalls",
     "partitions_reassigned",
     "reassignments_pending",
@@ -90,6 +92,8 @@ pub fn warn_of_limits(run: &mut Assessment) {
     run.warn_of("records_too_large", "records rejected by a size limit");
     run.warn_of("sends_timed_out", "sends failed after blocking for `max.block.ms`");
     run.warn_of("joins_refused", "consumers refused for their `session.timeout.ms`");
+    run.warn_of("protocols_refused", "consumers refused for their `group.protocol`");
+    run.warn_of("instance_ids_unreleased", "consumers refused for a `group.instance.id` in use");
     run.warn_of("retries_unrecognized", "retries that a restarted leader did not recognize");
 }
 

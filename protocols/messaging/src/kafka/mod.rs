@@ -18,7 +18,7 @@
 //! | `apps/` | the applications that this protocol runs on the clients |
 //! | `checks/` | invariants and end-to-end accounting |
 //!
-//! `docs/systems/kafka.md` lists the differences from Kafka 3.9.
+//! `docs/systems/kafka.md` lists the differences from Kafka.
 
 mod api;
 mod apps;
@@ -54,7 +54,7 @@ pub use bugs::Bug;
 pub use config::{
     Acks, BrokerConfig, CleanupPolicy, CommitOrder, Config, ConsumerConfig, Growth, IsolationLevel,
     Millis, OffsetReset, Partitioner, ProducerConfig, Reassignment, SinkConfig, SourceConfig,
-    Strategy, TopicConfig,
+    Strategy, TopicConfig, Version, with_written_keys,
 };
 pub use consumer::{Assignor, Consumer, ConsumerEvent, GroupMember, Polled, Subscription};
 pub use event::Event;

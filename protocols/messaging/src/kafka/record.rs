@@ -6,7 +6,7 @@ use std::sync::Arc;
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::LocalTime;
 
-use super::broker::{GroupSnapshot, Transaction};
+use super::broker::{ConsumerGroupState, GroupSnapshot, Transaction};
 
 /// A topic's index in [`Config::topic`](super::Config::topic).
 pub type TopicId = u16;
@@ -136,6 +136,8 @@ pub(super) enum Body {
     Offsets(u64, Offsets),
     /// A group's members and assignment.
     Group(u64, Arc<GroupSnapshot>),
+    /// The same under the consumer protocol.
+    ConsumerGroup(u64, Arc<ConsumerGroupState>),
     /// The state of a transactional ID.
     Transaction(u64, Arc<Transaction>),
 }
@@ -179,7 +181,7 @@ impl fmt::Debug for Batch {
             Body::Records(_) | Body::Compacted(_) => write!(f, "records={}", self.count())?,
             Body::Marker { commit, .. } => f.write_str(if *commit { "COMMIT" } else { "ABORT" })?,
             Body::Offsets(_, offsets) => write!(f, "{offsets:?}")?,
-            Body::Group(group, _) => write!(f, "group {group}")?,
+            Body::Group(group, _) | Body::ConsumerGroup(group, _) => write!(f, "group {group}")?,
             Body::Transaction(id, state) => write!(f, "transaction {id} {:?}", state.status)?,
         }
         if let Some(sequence) = self.sequence {

@@ -2,5 +2,6 @@
 
 mod family;
 mod kafka;
+mod kafka_4;
 mod kafka_operations;
 mod work_queue;

@@ -124,7 +124,9 @@ fn compact(log: &mut Log, stable: u64, horizon: LocalTime) -> Vec<u64> {
             Body::Offsets(group, offsets) => {
                 offsets.keys().filter(|id| is_latest(*group, Some(**id))).count() > 0
             }
-            Body::Group(id, _) | Body::Transaction(id, _) => is_latest(*id, None),
+            Body::Group(id, _) | Body::ConsumerGroup(id, _) | Body::Transaction(id, _) => {
+                is_latest(*id, None)
+            }
             Body::Marker { .. } => batch.appended >= horizon || log.producers.ends_records(batch),
         };
         // Divergence detection needs the first and last batch of each leader epoch.

@@ -202,7 +202,15 @@ impl Broker {
             }
             Err(correction) => correction,
         };
+        let reset_offset =
+            fetch.reset_to.filter(|_| matches!(data, Data::OutOfRange)).and_then(|time| {
+                let mut records = log.read(log.start, limit).flat_map(|batch| batch.records());
+                records
+                    .find(|(at, record)| *at >= log.start && record.created >= time)
+                    .map(|(at, _)| at)
+            });
         let fetched = Fetched {
+            reset_offset,
             log_start: log.start,
             last_stable: log.last_stable(),
             high_watermark: log.high_watermark,

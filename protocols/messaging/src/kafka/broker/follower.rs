@@ -51,6 +51,7 @@ impl Broker {
             }
             if !positions.is_empty() {
                 let request = Request::Fetch(Fetch {
+                    reset_to: None,
                     reader: Reader::Follower { broker_epoch: fx.incarnation() },
                     max_wait: config.replica_fetch_wait_max_ms.span(),
                     min_bytes: 1,

@@ -101,6 +101,10 @@ impl Group {
         Ok(())
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.members.is_empty()
+    }
+
     /// Whether the group is stable, and no partition waits for a second cooperative round.
     fn is_settled(&self) -> bool {
         let mut owned = self.members.values().flat_map(|member| &member.join.subscription.owned);

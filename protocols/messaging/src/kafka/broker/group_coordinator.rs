@@ -6,9 +6,10 @@ use std::sync::Arc;
 use rehearsal_sim::sorted::SortedMap;
 
 use super::Broker;
+use super::consumer_group::ConsumerGroup;
 use super::group::Group;
 use super::log::Log;
-use crate::kafka::api::{Error, Request, Response};
+use crate::kafka::api::{Error, GroupHeartbeat, Request, Response};
 use crate::kafka::config::Acks;
 use crate::kafka::network::Header;
 use crate::kafka::partition_map::sorted;
@@ -30,12 +31,23 @@ impl Broker {
             }
             stays
         });
-        let mut loaded = SortedMap::new();
+        self.consumer_groups.retain(|id, group| {
+            let stays = self.metadata.coordinating(OFFSETS, *id) != partition;
+            group.mark(*id, stays, fx);
+            stays
+        });
+        let (mut loaded, mut states) = (SortedMap::new(), SortedMap::new());
         for batch in self.led(partition).iter().flat_map(|replica| &replica.log.batches) {
             if let Body::Group(id, snapshot) = &batch.body {
                 loaded.insert(*id, Group::restore(snapshot, fx.now()));
+                states.remove(id);
+            } else if let Body::ConsumerGroup(id, state) = &batch.body {
+                states.insert(*id, state.clone());
+                loaded.remove(id);
             }
         }
+        self.consumer_groups
+            .extend(states.iter().map(|(id, state)| (*id, ConsumerGroup::restore(state))));
         self.groups.extend(loaded);
     }
 
@@ -60,8 +72,18 @@ impl Broker {
     ) -> Result<(), Error> {
         let partition = self.metadata.coordinating(OFFSETS, sender.group);
         self.led(partition).ok_or(Error::NotCoordinator)?;
+        let modern = self.consumer_groups.get(&sender.group).map(|group| &group.state);
+        let modern = modern.filter(|state| !state.is_empty());
         let group = self.groups.entry(sender.group).or_default();
         match request {
+            Request::JoinGroup(..) if modern.is_some() => return Err(refuse_protocol(fx)),
+            Request::ConsumerGroupHeartbeat(..) if !group.is_empty() => {
+                return Err(refuse_protocol(fx));
+            }
+            Request::ConsumerGroupHeartbeat(_, heartbeat) => {
+                let response = self.on_group_heartbeat(sender, heartbeat, fx)?;
+                self.respond_when_committed(partition, header, response, fx);
+            }
             Request::JoinGroup(_, join) => {
                 if !fx.config().broker.allows_session(join.session_timeout) {
                     fx.count("joins_refused", 1);
@@ -79,6 +101,7 @@ impl Broker {
                 group.outbox.push((header, Response::Done));
             }
             Request::OffsetFetch(_, wanted) => {
+                modern.map_or(Ok(()), |state| state.validate(sender))?;
                 let offsets =
                     committed_offsets(&self.replicas[&partition].log, sender.group, wanted)?;
                 self.respond_when_committed(
@@ -89,7 +112,15 @@ impl Broker {
                 );
             }
             Request::OffsetCommit(_, offsets) | Request::TxnOffsetCommit { offsets, .. } => {
-                group.validate(sender, fx.now())?;
+                let is_plain = matches!(request, Request::OffsetCommit(..));
+                match modern
+                    .map_or_else(|| group.validate(sender, fx.now()), |it| it.validate(sender))
+                {
+                    Err(Error::StaleMemberEpoch) if !is_plain => {
+                        return Err(Error::IllegalGeneration);
+                    }
+                    result => result?,
+                }
                 let mut batch = Batch::new(Body::Offsets(sender.group, offsets.clone()));
                 if let Request::TxnOffsetCommit { producer, .. } = request {
                     (batch.producer, batch.is_transactional) = (Some(*producer), true);
@@ -102,6 +133,43 @@ impl Broker {
             _ => unreachable!("not a request for a group coordinator"),
         }
         Ok(())
+    }
+
+    /// Applies a heartbeat of the consumer protocol, unless its change cannot be written.
+    fn on_group_heartbeat(
+        &mut self,
+        sender: GroupMember,
+        heartbeat: &GroupHeartbeat,
+        fx: &mut Fx<'_>,
+    ) -> Result<Response, Error> {
+        let earlier = self.consumer_groups.entry(sender.group).or_default().state.clone();
+        let mut state = earlier.clone();
+        let response = state.heartbeat(sender, heartbeat, &self.metadata, fx)?;
+        let group = self.consumer_groups.entry(sender.group).or_default();
+        if *heartbeat != GroupHeartbeat::Leave {
+            group.renew_session(sender.id, fx.now());
+        }
+        if state != earlier {
+            let batch = Batch::new(Body::ConsumerGroup(sender.group, Arc::new(state.clone())));
+            self.append(self.metadata.coordinating(OFFSETS, sender.group), batch, Acks::All, fx)?;
+            state.count_rebalance(&earlier, fx);
+            self.consumer_groups.entry(sender.group).or_default().state = state;
+        }
+        Ok(response)
+    }
+
+    /// Expires members of groups that use the consumer protocol.
+    pub(super) fn advance_consumer_groups(&mut self, fx: &mut Fx<'_>) {
+        let mut groups = std::mem::take(&mut self.consumer_groups);
+        for (&id, group) in &mut groups {
+            if group.expire(&mut self.network.alarm, fx) {
+                let batch = Batch::new(Body::ConsumerGroup(id, Arc::new(group.state.clone())));
+                self.append(self.metadata.coordinating(OFFSETS, id), batch, Acks::Leader, fx)
+                    .expect("a coordinator leads its partition");
+            }
+            group.mark(id, true, fx);
+        }
+        self.consumer_groups = groups;
     }
 
     /// Checks the groups' deadlines, then writes their state and sends their responses.
@@ -132,6 +200,12 @@ impl Broker {
         }
         self.groups = groups;
     }
+}
+
+/// A group has members of one protocol at a time, as with `group.consumer.migration.policy=disabled`.
+fn refuse_protocol(fx: &mut Fx<'_>) -> Error {
+    fx.count("protocols_refused", 1);
+    Error::InconsistentGroupProtocol
 }
 
 /// Finds a group's latest offsets. Fails while one belongs to an open transaction (KIP-447).

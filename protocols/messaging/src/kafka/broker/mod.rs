@@ -1,6 +1,7 @@
 //! A broker: the event loop that connects replication, storage and the two coordinators.
 
 mod cleaner;
+mod consumer_group;
 mod fetch;
 mod follower;
 mod group;
@@ -28,6 +29,7 @@ use rehearsal_sim::protocol::{Input, NodeId, Survivor};
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{LocalTime, Span};
 
+pub(super) use consumer_group::ConsumerGroupState;
 pub(super) use group::GroupSnapshot;
 pub(super) use journal::JournalEntry;
 pub(super) use log::Log;
@@ -63,6 +65,7 @@ pub(super) struct Broker {
     responses: Vec<produce::DelayedResponse>,
     verifications: Vec<verification::Verification>,
     groups: SortedMap<u64, group::Group>,
+    consumer_groups: SortedMap<u64, consumer_group::ConsumerGroup>,
     transactions: transaction_coordinator::Transactions,
     /// When each periodic task last ran.
     last_runs: [LocalTime; 4],
@@ -94,6 +97,7 @@ impl Broker {
             responses: Vec::new(),
             verifications: Vec::new(),
             groups: SortedMap::new(),
+            consumer_groups: SortedMap::new(),
             transactions: Default::default(),
             last_runs: [fx.now(); 4],
         };
@@ -169,6 +173,7 @@ impl Broker {
             }
             self.run_periodic_tasks(fx);
             self.advance_groups(fx);
+            self.advance_consumer_groups(fx);
             self.flush(fx);
             if !self.journal.is_syncing {
                 self.publish(fx);
@@ -207,6 +212,7 @@ impl Broker {
             | Request::SyncGroup(member, _)
             | Request::Heartbeat(member)
             | Request::LeaveGroup(member)
+            | Request::ConsumerGroupHeartbeat(member, _)
             | Request::OffsetFetch(member, _)
             | Request::OffsetCommit(member, _)
             | Request::TxnOffsetCommit { member, .. } => {

@@ -87,7 +87,7 @@ impl Transaction {
             (EndTxn { producer, commit, .. }, Status::Ongoing { .. }) => {
                 (self.status, self.ended_by) =
                     (Status::Prepared { commit: *commit }, Some(*producer));
-                if fx.config().broker.transaction_version >= 2 {
+                if fx.config().transaction_version() >= 2 {
                     self.producer.epoch += mutant!(fx, Bug::ProducerEpochReused, 1, 0);
                 }
             }

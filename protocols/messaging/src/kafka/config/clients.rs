@@ -2,7 +2,7 @@
 
 use rehearsal_sim::time::Span;
 
-use super::values::positive;
+use super::values::{GroupProtocol, RemoteAssignor, positive};
 use super::{
     Acks, CommitOrder, IsolationLevel, Millis, OffsetReset, Partitioner, Strategy, unmodelled,
 };
@@ -10,6 +10,7 @@ use crate::kafka::connection::Backoff;
 
 /// The bytes that the Java producer reserves for the headers of a batch and of its first record.
 const RESERVED: u64 = 87;
+const DELIVERY_TIMEOUT: Millis = Millis(120_000);
 
 /// The settings that producers and consumers use to reach the brokers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -46,6 +47,7 @@ macro_rules! connection_config {
 settings! {
     /// Producer settings.
     #[schemars(extend("x-properties" = unmodelled::PRODUCER))]
+    #[schemars(extend("x-affects-results" = unmodelled::PRODUCER_AFFECTS_RESULTS))]
     ProducerConfig {
         /// Replicas that must have a record before it is acknowledged: 0, 1 or "all". Default
         /// "all".
@@ -56,7 +58,8 @@ settings! {
         "enable.idempotence" enable_idempotence: Option<bool> = None,
         /// Maximum bytes per batch. Default 16384.
         "batch.size" batch_size: u64 = 16_384,
-        /// Time that a batch waits for more records. Default 0.
+        /// Time that a batch waits for more records. Default 0, or 5 from Kafka 4.0.
+        #[schemars(extend("x-rounded" = true))]
         #[schemars(extend("x-range" = "within the delivery timeout"))]
         #[schemars(extend("x-names" = "linger.ms queue.buffering.max.ms"))]
         "linger.ms" linger_ms: Millis = Millis(0),
@@ -76,7 +79,7 @@ settings! {
         #[schemars(range(min = 1))]
         #[serde(deserialize_with = "positive")]
         #[schemars(extend("x-range" = "at least the linger plus the request timeout"))]
-        "delivery.timeout.ms" delivery_timeout_ms: Millis = Millis(120_000),
+        "delivery.timeout.ms" delivery_timeout_ms: Millis = DELIVERY_TIMEOUT,
         /// Time until a request fails and its connection is closed. Default 30000.
         #[schemars(range(min = 1))]
         #[serde(deserialize_with = "positive")]
@@ -99,6 +102,10 @@ settings! {
         #[serde(deserialize_with = "positive")]
         "transaction.timeout.ms" transaction_timeout_ms: Millis = Millis(60_000),
     } {
+        /// librdkafka's delivery timeout, which may be below the request timeout; 0 means no limit.
+        /// Default: `delivery.timeout.ms`, which overrides it.
+        #[schemars(extend("x-unit" = "ms"))]
+        "message.timeout.ms" message_timeout_ms: u64,
         /// Time for which a send waits for metadata or for `buffer.memory`. Default 60000.
         #[schemars(extend("x-unit" = "ms"))]
         "max.block.ms" max_block_ms: u64,
@@ -140,9 +147,8 @@ impl ProducerConfig {
         u64::try_from(self.send_buffer_bytes.or(131_072)).unwrap_or(4 << 20).max(1)
     }
 
-    /// The Java producer raises the default to leave time for one attempt.
-    pub(in crate::kafka) fn delivery_timeout(&self) -> Span {
-        self.delivery_timeout_ms.span().max(self.linger_ms.span() + self.request_timeout_ms.span())
+    pub(super) fn sets_delivery_timeout(&self) -> bool {
+        self.delivery_timeout_ms != DELIVERY_TIMEOUT
     }
 
     /// The part of `buffer.memory` that one batch takes.
@@ -171,6 +177,7 @@ impl ProducerConfig {
 settings! {
     /// Consumer settings.
     #[schemars(extend("x-properties" = unmodelled::CONSUMER))]
+    #[schemars(extend("x-affects-results" = unmodelled::CONSUMER_AFFECTS_RESULTS))]
     ConsumerConfig {
         /// Any value enables static membership; each node gets an ID of its own. Default: unset.
         "group.instance.id" group_instance_id: Option<String> = None,
@@ -199,7 +206,8 @@ settings! {
         "enable.auto.commit" enable_auto_commit: bool = true,
         /// Interval between automatic commits. Default 5000.
         "auto.commit.interval.ms" auto_commit_interval_ms: Millis = Millis(5000),
-        /// Where to start without a valid offset. Default "latest".
+        /// Where to start without a valid offset: "earliest", "latest", "none" or an age, such as
+        /// "by_duration:PT1H". Default "latest".
         "auto.offset.reset" auto_offset_reset: OffsetReset = OffsetReset::Latest,
         /// Which transactional records are returned. Default "read_uncommitted".
         "isolation.level" isolation_level: IsolationLevel = IsolationLevel::ReadUncommitted,
@@ -218,6 +226,11 @@ settings! {
         /// Interval between metadata refreshes when nothing fails. Default 300000.
         "metadata.max.age.ms" metadata_max_age_ms: Millis = Millis(300_000),
     } {
+        /// "classic", or "consumer" for incremental rebalances on the broker (KIP-848). Default
+        /// "classic".
+        "group.protocol" group_protocol: GroupProtocol,
+        /// The assignor of the consumer protocol: "uniform" or "range". Default "uniform".
+        "group.remote.assignor" group_remote_assignor: RemoteAssignor,
         /// Limit of the backoff of metadata requests, which doubles. Default 1000.
         #[schemars(extend("x-unit" = "ms"))]
         "retry.backoff.max.ms" retry_backoff_max_ms: u64,
@@ -237,6 +250,14 @@ settings! {
 }
 
 impl ConsumerConfig {
+    pub(in crate::kafka) fn uses_consumer_protocol(&self) -> bool {
+        self.group_protocol.get() == Some(GroupProtocol::Consumer)
+    }
+
+    pub(in crate::kafka) fn remote_assignor(&self) -> Option<RemoteAssignor> {
+        self.group_remote_assignor.get()
+    }
+
     pub(in crate::kafka) fn connections(&self) -> ConnectionConfig {
         connection_config!(self, self.retry_backoff_max_ms.millis_or(1000), usize::MAX)
     }

@@ -9,6 +9,8 @@ use super::{CleanupPolicy, Millis, unmodelled};
 settings! {
     /// Broker and controller settings.
     #[schemars(extend("x-properties" = unmodelled::BROKER))]
+    #[schemars(extend("x-affects-results" = unmodelled::BROKER_AFFECTS_RESULTS))]
+    #[schemars(extend("x-instead" = { "broker.rack": "racks" }))]
     BrokerConfig {
         /// Partitions of a topic that does not set its own number. Default 1.
         #[schemars(range(min = 1, max = 10_000))]
@@ -27,7 +29,7 @@ settings! {
         /// Whether a replica outside the ISR may become leader. Default false.
         "unclean.leader.election.enable" unclean_leader_election_enable: bool = false,
         /// Whether the controller tracks replicas outside the ISR that have all committed records
-        /// (KIP-966). Default false.
+        /// (KIP-966). Default false, or true from Kafka 4.1.
         "eligible.leader.replicas.enable" eligible_leader_replicas_enable: bool = false,
         /// Whether leadership returns to each partition's first replica. Default true.
         "auto.leader.rebalance.enable" auto_leader_rebalance_enable: bool = true,
@@ -155,7 +157,7 @@ settings! {
         "transaction.partition.verification.enable"
         transaction_partition_verification_enable: bool = true,
         /// The cluster's feature level. With 2, from Kafka 4.0, every transaction gets a new
-        /// producer epoch (KIP-890, part 2). Default 0.
+        /// producer epoch (KIP-890, part 2). Default 0, or 2 from Kafka 4.0.
         #[schemars(range(min = 0, max = 2))]
         "transaction.version" transaction_version: u8 = 0,
     } {
@@ -165,6 +167,28 @@ settings! {
         /// The largest `session.timeout.ms` with which a consumer can join. Default 1800000.
         #[schemars(extend("x-unit" = "ms"))]
         "group.max.session.timeout.ms" group_max_session_timeout_ms: u64,
+        /// Time without a heartbeat until a member of the consumer protocol is removed. Default
+        /// 45000.
+        #[schemars(extend("x-unit" = "ms"))]
+        "group.consumer.session.timeout.ms" consumer_session_ms: u64,
+        /// The smallest such timeout with which a broker starts. Default 45000.
+        #[schemars(extend("x-unit" = "ms"))]
+        "group.consumer.min.session.timeout.ms" consumer_min_session_ms: u64,
+        /// The largest such timeout with which a broker starts. Default 60000.
+        #[schemars(extend("x-unit" = "ms"))]
+        "group.consumer.max.session.timeout.ms" consumer_max_session_ms: u64,
+        /// Interval between the heartbeats of the consumer protocol. Default 5000.
+        #[schemars(extend("x-unit" = "ms"))]
+        "group.consumer.heartbeat.interval.ms" consumer_heartbeat_ms: u64,
+        /// The smallest such interval with which a broker starts. Default 5000.
+        #[schemars(extend("x-unit" = "ms"))]
+        "group.consumer.min.heartbeat.interval.ms" consumer_min_heartbeat_ms: u64,
+        /// The largest such interval with which a broker starts. Default 15000.
+        #[schemars(extend("x-unit" = "ms"))]
+        "group.consumer.max.heartbeat.interval.ms" consumer_max_heartbeat_ms: u64,
+        /// Kafka 4's feature level, 0 or 1. It overrides `eligible.leader.replicas.enable`.
+        /// Default: unset.
+        "eligible.leader.replicas.version" eligible_leader_replicas_version: u8,
         /// Whether a broker hands over its partitions when it receives SIGTERM. Default true.
         "controlled.shutdown.enable" controlled_shutdown_enable: bool,
         /// Maximum size of a log segment. Default 1073741824.
@@ -187,6 +211,14 @@ impl BrokerConfig {
         (min..=self.group_max_session_timeout_ms.millis_or(1_800_000)).contains(&timeout)
     }
 
+    pub(in crate::kafka) fn consumer_session(&self) -> Span {
+        self.consumer_session_ms.millis_or(45_000)
+    }
+
+    pub(in crate::kafka) fn consumer_heartbeat(&self) -> Span {
+        self.consumer_heartbeat_ms.millis_or(5000)
+    }
+
     pub(in crate::kafka) fn has_controlled_shutdown(&self) -> bool {
         self.controlled_shutdown_enable.or(true)
     }
@@ -205,6 +237,7 @@ impl BrokerConfig {
 settings! {
     /// A topic and its overrides of the broker's settings.
     #[schemars(extend("x-properties" = unmodelled::TOPIC))]
+    #[schemars(extend("x-affects-results" = unmodelled::TOPIC_AFFECTS_RESULTS))]
     TopicConfig {
         /// The topic's name. Default "events".
         "name" name: String = "events".to_owned(),

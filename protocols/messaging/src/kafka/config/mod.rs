@@ -1,4 +1,4 @@
-//! Settings, with the names and defaults of Apache Kafka 3.9.
+//! Settings, with the names of Apache Kafka and the defaults of the selected version.
 
 /// Declares a settings table. Each line is `"name" field: Type = default`. A second block holds
 /// private, [lenient](values::Lenient) fields, whose readers apply the defaults.
@@ -31,11 +31,23 @@ macro_rules! settings {
                 #[schemars(extend("x-lenient" = true))]
                 pub(super) $private: super::values::Lenient<$kind>,
             )*)?
+            #[serde(skip)]
+            pub(in crate::kafka) written: crate::kafka::config::written::WrittenKeys,
+        }
+
+        impl crate::kafka::config::written::Table for $table {
+            fn set_written(&mut self, keys: crate::kafka::config::written::WrittenKeys) {
+                self.written = keys;
+            }
         }
 
         impl Default for $table {
             fn default() -> Self {
-                Self { $($field: $default,)* $($($private: super::values::Lenient::Unset,)*)? }
+                Self {
+                    $($field: $default,)*
+                    $($($private: super::values::Lenient::Unset,)*)?
+                    written: Default::default(),
+                }
             }
         }
 
@@ -45,11 +57,15 @@ macro_rules! settings {
 
 mod clients;
 mod cluster;
+mod offset_reset;
+mod rejected;
 mod review;
 mod unmodelled;
 mod unused;
 mod values;
 mod vary;
+mod version;
+mod written;
 
 use rehearsal_protocols_consensus::raft;
 use rehearsal_sim::protocol::{self, Remark};
@@ -59,21 +75,29 @@ use rehearsal_sim::time::Span;
 pub(super) use clients::ConnectionConfig;
 pub use clients::{ConsumerConfig, ProducerConfig, SinkConfig, SourceConfig};
 pub use cluster::{BrokerConfig, Growth, Reassignment, TopicConfig};
-pub use values::{
-    Acks, CleanupPolicy, CommitOrder, IsolationLevel, Millis, OffsetReset, Partitioner, Strategy,
-};
+pub use offset_reset::OffsetReset;
+pub(super) use values::RemoteAssignor;
+pub use values::{Acks, CleanupPolicy, CommitOrder, IsolationLevel, Millis, Partitioner, Strategy};
+pub use version::Version;
+pub use written::with_written_keys;
 
 use self::values::positive;
 use super::record::{OFFSETS, TRANSACTIONS, TopicId, TopicPartition};
 
 settings! {
-    /// Kafka settings. Dotted names and their defaults are those of Apache Kafka 3.9.
+    /// Kafka settings. Dotted names are those of Apache Kafka.
     Config {
+        /// The Kafka release whose defaults apply: "3.9", "4.0", "4.1" or "4.2", with or without a
+        /// patch number. Default "3.9".
+        "version" version: Version = Version::V3_9,
         /// Broker and controller settings, as in `server.properties`.
+        #[serde(deserialize_with = "with_written_keys")]
         "broker" broker: BrokerConfig = BrokerConfig::default(),
         /// Producer settings.
+        #[serde(deserialize_with = "with_written_keys")]
         "producer" producer: ProducerConfig = ProducerConfig::default(),
         /// Consumer settings.
+        #[serde(deserialize_with = "with_written_keys")]
         "consumer" consumer: ConsumerConfig = ConsumerConfig::default(),
         /// The topics. Default: one topic, `events`.
         "topic" topic: Vec<TopicConfig> = vec![TopicConfig::default()],
@@ -222,7 +246,7 @@ metric.records_lost = { max = 0 }
     );
 
     fn review(&self, _: Span) -> Vec<Remark> {
-        review::settings(self)
+        [review::settings(self), rejected::settings(self)].concat()
     }
 
     fn review_nested(&self, _: Span) -> Vec<(String, Remark)> {

@@ -11,18 +11,20 @@ const MAX_BROKERS: u16 = 100;
 const MAX_PARTITIONS: u64 = 10_000;
 const MAX_REPLICAS: u64 = 50_000;
 
-fn error(key: &'static str, message: &str, help: &str) -> Remark {
+pub(super) fn error(key: &'static str, message: &str, help: &str) -> Remark {
     Remark { is_error: true, key, message: message.to_owned(), help: help.to_owned() }
 }
 
-fn warning(key: &'static str, message: &str, help: &str) -> Remark {
+pub(super) fn warning(key: &'static str, message: &str, help: &str) -> Remark {
     Remark { is_error: false, ..error(key, message, help) }
 }
 
 /// Settings that Kafka starts with, but that make requests fail.
 fn refused(config: &Config) -> impl Iterator<Item = Remark> {
     let Config { broker, producer, consumer, record_size, .. } = config;
-    let session = (!broker.allows_session(consumer.session_timeout_ms.span())).then(|| {
+    let is_allowed = consumer.uses_consumer_protocol()
+        || broker.allows_session(consumer.session_timeout_ms.span());
+    let session = (!is_allowed).then(|| {
         warning(
             "consumer.session.timeout.ms",
             "Kafka does not let a consumer with this `session.timeout.ms` join",
@@ -98,14 +100,15 @@ pub(super) fn settings(config: &Config) -> Vec<Remark> {
             "reduce the timeout, or raise the broker's limit",
         ),
         (
-            producer.delivery_timeout_ms.span() < producer.delivery_timeout()
+            producer.delivery_timeout_ms.span() < config.delivery_timeout(producer)
                 && producer.delivery_timeout_ms != ProducerConfig::default().delivery_timeout_ms,
             "producer.delivery.timeout.ms",
             "`delivery.timeout.ms` must be at least `linger.ms` + `request.timeout.ms`",
             "raise it, or reduce `request.timeout.ms`",
         ),
         (
-            consumer.heartbeat_interval_ms >= consumer.session_timeout_ms,
+            consumer.heartbeat_interval_ms >= consumer.session_timeout_ms
+                && !consumer.uses_consumer_protocol(),
             "consumer.session.timeout.ms",
             "`session.timeout.ms` must exceed `heartbeat.interval.ms`",
             "allow at least three heartbeats per session",
@@ -135,7 +138,8 @@ pub(super) fn nested(config: &Config) -> Vec<(String, Remark)> {
     let mut report = |table: String, keys: &mut dyn Iterator<Item = &'static str>| {
         for key in keys {
             let message = format!("`{key}` has an invalid value, so its default applies");
-            remarks.push((table.clone(), warning(key, &message, "write the value literally")));
+            remarks
+                .push((table.clone(), warning(key, &message, "write one of its values literally")));
         }
     };
     report("broker".to_owned(), &mut config.broker.invalid_keys());
@@ -242,9 +246,8 @@ pub(super) fn cluster(config: &Config, counts: &[u32]) -> Vec<Remark> {
 
 pub(super) fn overrides(own: &Config, common: &Config) -> Vec<Remark> {
     let mut ids = own.topics().take(MAX_TOPICS).map(|(id, _)| id).chain([OFFSETS, TRANSACTIONS]);
-    let features = |Config { broker, .. }: &Config| {
-        (broker.transaction_version, broker.eligible_leader_replicas_enable)
-    };
+    let features =
+        |config: &Config| (config.transaction_version(), config.has_eligible_leader_replicas());
     let differences = [
         ("topic", "topics", own.topic != common.topic),
         ("reassign", "reassignments", own.reassign != common.reassign),
@@ -262,11 +265,17 @@ pub(super) fn overrides(own: &Config, common: &Config) -> Vec<Remark> {
         ),
     ];
     let first = differences.into_iter().find(|(_, _, differs)| *differs);
-    Vec::from_iter(first.map(|(key, what, _)| {
+    let mut remarks = Vec::from_iter(first.map(|(key, what, _)| {
         error(
             key,
             &format!("{what} must be the same on all nodes"),
             "set them for the whole cluster",
         )
-    }))
+    }));
+    if own.consumer.uses_consumer_protocol() != common.consumer.uses_consumer_protocol() {
+        remarks.push(warning("consumer.group.protocol",
+"online migration is not modelled: a consumer exits if its group uses the other protocol",
+"set `group.protocol` for all consumers"));
+    }
+    remarks
 }

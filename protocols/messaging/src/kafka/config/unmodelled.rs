@@ -1,4 +1,6 @@
 //! Kafka settings that are accepted with a warning and have no effect. `*` ends a prefix.
+//!
+//! The `_AFFECTS_RESULTS` lists name those that can change the results of a real cluster.
 
 pub(super) const BROKER: &str = "\
     advertised.* allow.everyone.if.no.acl.found alter.* authorizer.class.name \
@@ -55,7 +57,32 @@ pub(super) const CONSUMER: &str = "\
     allow.auto.create.topics auto.include.jmx.reporter basic.auth.* bootstrap.servers check.crcs \
     client.dns.lookup client.id client.rack config.providers* confluent.* \
     connections.max.idle.ms default.api.timeout.ms enable.metrics.push exclude.internal.topics \
-    fetch.max.bytes group.id group.protocol group.remote.assignor interceptor.classes \
+    fetch.max.bytes group.id interceptor.classes \
     key.deserializer metadata.recovery.* metric.reporters metrics.* receive.buffer.bytes \
     sasl.* schema.registry.* \
     security.* send.buffer.bytes socket.* ssl.* value.deserializer";
+
+pub(super) const BROKER_AFFECTS_RESULTS: &str = "\
+    broker.rack compression.type fetch.max.bytes group.consumer.assignors group.consumer.max.size \
+    group.consumer.migration.policy group.coordinator.append.linger.ms \
+    group.coordinator.rebalance.protocols group.max.size log.cleaner.enable \
+    log.cleaner.max.compaction.lag.ms log.cleaner.min.* log.local.* log.message.timestamp.* \
+    log.roll.jitter.* num.replica.fetchers offsets.retention.minutes producer.id.expiration.ms \
+    remote.log.storage.system.enable replica.fetch.min.bytes replica.fetch.response.max.bytes \
+    replica.selector.class transactional.id.expiration.ms unclean.leader.election.interval.ms \
+    zookeeper.connect";
+
+pub(super) const TOPIC_AFFECTS_RESULTS: &str = "\
+    compression.type delete.retention.ms flush.* follower.replication.throttled.replicas \
+    leader.replication.throttled.replicas local.retention.* max.compaction.lag.ms \
+    message.timestamp.* min.cleanable.dirty.ratio min.compaction.lag.ms remote.storage.enable \
+    segment.jitter.ms";
+
+pub(super) const PRODUCER_AFFECTS_RESULTS: &str = "\
+    batch.num.messages compression.codec compression.type enable.gapless.guarantee \
+    message.max.bytes partitioner.adaptive.partitioning.enable partitioner.availability.timeout.ms \
+    partitioner.class queue.buffering.max.kbytes queue.buffering.max.messages socket.timeout.ms";
+
+pub(super) const CONSUMER_AFFECTS_RESULTS: &str = "\
+    client.rack default.api.timeout.ms enable.auto.offset.store fetch.max.bytes \
+    fetch.message.max.bytes fetch.wait.max.ms queued.* socket.timeout.ms";

@@ -23,6 +23,7 @@ macro_rules! rules {
 pub(super) fn settings(config: &Config) -> Vec<(String, Remark)> {
     let mut unused = Unused { config, default: Config::default(), remarks: Vec::new() };
     unused.clients();
+    unused.groups();
     unused.brokers();
     unused.topics();
     unused.remarks
@@ -67,6 +68,27 @@ impl Unused<'_> {
             consumer.enable_auto_commit && sink.process_time.0 == 0,
             "when processing takes no time", "set `sink.process_time`" =>
                 "sink.background" sink.background;
+        }
+    }
+
+    fn groups(&mut self) {
+        let Config { broker, producer, consumer, .. } = self.config;
+        rules! { self:
+            consumer.uses_consumer_protocol(),
+            "with the consumer protocol", "set `consumer.group.protocol = \"classic\"`" =>
+                "broker.group.initial.rebalance.delay.ms" broker.group_initial_rebalance_delay_ms,
+                "broker.group.min.session.timeout.ms" broker.group_min_session_timeout_ms,
+                "broker.group.max.session.timeout.ms" broker.group_max_session_timeout_ms;
+            !consumer.uses_consumer_protocol(),
+            "with the classic protocol", "set `consumer.group.protocol = \"consumer\"`" =>
+                "broker.group.consumer.session.timeout.ms" broker.consumer_session_ms,
+                "broker.group.consumer.heartbeat.interval.ms" broker.consumer_heartbeat_ms;
+            producer.sets_delivery_timeout(),
+            "because `delivery.timeout.ms` overrides it", "remove one of them" =>
+                "producer.message.timeout.ms" producer.message_timeout_ms;
+            broker.eligible_leader_replicas_version.get().is_some(),
+            "because `eligible.leader.replicas.version` overrides it", "remove one of them" =>
+                "broker.eligible.leader.replicas.enable" broker.eligible_leader_replicas_enable;
         }
     }
 

@@ -182,6 +182,9 @@ pub enum Strategy {
     Sticky,
     /// Like `Sticky`, but members keep consuming during a rebalance.
     CooperativeSticky,
+    /// A Java class that is not part of Kafka. `Range` stands in for it.
+    #[serde(rename = "custom.Assignor")]
+    Custom,
 }
 
 impl TryFrom<String> for Strategy {
@@ -195,6 +198,7 @@ impl TryFrom<String> for Strategy {
             "roundrobin" | "round-robin" | "RoundRobinAssignor" => Ok(Strategy::RoundRobin),
             "sticky" | "StickyAssignor" => Ok(Strategy::Sticky),
             "cooperative-sticky" | "CooperativeStickyAssignor" => Ok(Strategy::CooperativeSticky),
+            class if class.contains('.') => Ok(Strategy::Custom),
             _ => Err(format!(
                 "unknown assignor `{name}`: use range, roundrobin, sticky or cooperative-sticky"
             )),
@@ -231,25 +235,48 @@ pub enum CleanupPolicy {
 #[non_exhaustive]
 pub enum Partitioner {
     /// Murmur2, as in the Java client.
+    #[serde(alias = "murmur2")]
     Murmur2Random,
     /// CRC-32, the default of librdkafka.
+    #[serde(alias = "consistent")]
     ConsistentRandom,
+    /// FNV-1a, as in Sarama.
+    #[serde(alias = "fnv1a")]
+    Fnv1aRandom,
 }
 
-/// Where a consumer starts without a valid offset.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-#[non_exhaustive]
-pub enum OffsetReset {
-    /// At the oldest record.
-    #[serde(alias = "smallest", alias = "beginning")]
-    Earliest,
-    /// After the newest record.
-    #[serde(alias = "largest", alias = "end")]
-    Latest,
-    /// Nowhere: the process exits.
-    #[serde(alias = "error")]
-    None,
+/// Declares the values of a lenient setting, which Kafka reads in any case.
+macro_rules! names {
+    ($(#[$doc:meta])* $type:ident { $($variant:ident),+ }) => {
+        $(#[$doc])*
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+        #[serde(rename_all = "snake_case")]
+        #[schemars(inline)]
+        pub(in crate::kafka) enum $type {
+            $($variant),+
+        }
+
+        impl FromStr for $type {
+            type Err = ();
+
+            fn from_str(text: &str) -> Result<Self, ()> {
+                $(if text.eq_ignore_ascii_case(stringify!($variant)) {
+                    return Ok($type::$variant);
+                })+
+                Err(())
+            }
+        }
+    };
+}
+
+names! {
+    /// The protocol by which a group assigns partitions.
+    GroupProtocol { Classic, Consumer }
+}
+
+names! {
+    /// The assignor that the coordinator runs under the consumer protocol.
+    RemoteAssignor { Uniform, Range }
 }
 
 /// Which transactional records a consumer receives.

@@ -3,8 +3,11 @@
 use rehearsal_sim::random::Stream;
 use rehearsal_sim::time::Span;
 
-use super::values::Lenient;
-use super::{Acks, CleanupPolicy, Config, IsolationLevel, Millis, Reassignment, Strategy};
+use super::values::{GroupProtocol, Lenient, RemoteAssignor};
+use super::{
+    Acks, CleanupPolicy, Config, ConsumerConfig, IsolationLevel, Millis, Reassignment, Strategy,
+    Version,
+};
 
 fn pick<T: Copy>(rng: &mut Stream, choices: &[T]) -> T {
     choices[rng.index(choices.len())]
@@ -12,6 +15,8 @@ fn pick<T: Copy>(rng: &mut Stream, choices: &[T]) -> T {
 
 pub(super) fn settings(mut config: Config, rng: &mut Stream) -> Config {
     use Strategy::{CooperativeSticky, Range, RoundRobin, Sticky};
+    // The result is written out in full, which would override the default of the version.
+    config.producer.linger_ms = config.linger(&config.producer);
     let Config { broker, producer, consumer, source, sink, writeback, .. } = &mut config;
     *writeback = Span::millis(pick(rng, &[0, 300, 30_000]));
     broker.log_flush_interval_messages = pick(rng, &[None, Some(1), Some(1), Some(1)]);
@@ -53,7 +58,34 @@ pub(super) fn settings(mut config: Config, rng: &mut Stream) -> Config {
     producer.max_request_size = pick(rng, &[Lenient::Unset, Lenient::Valid(600)]);
     producer.send_buffer_bytes = pick(rng, &[Lenient::Unset, Lenient::Valid(1000)]);
     config.dirty_bytes = pick(rng, &[2000, config.dirty_bytes, config.dirty_bytes]);
+    if rng.below(3) == 0 && config.consumer.group_protocol == Lenient::Unset
+        || config.consumer.uses_consumer_protocol()
+    {
+        use_consumer_protocol(&mut config, rng);
+    }
     config
+}
+
+/// Moves the consumer's timeouts to the broker. Members are dynamic, because a static one exits for
+/// good if it restarts within its session.
+fn use_consumer_protocol(config: &mut Config, rng: &mut Stream) {
+    let Config { broker, consumer, version, .. } = config;
+    if !consumer.uses_consumer_protocol() {
+        let session = Lenient::Valid(broker.consumer_session_ms.or(consumer.session_timeout_ms.0));
+        let interval =
+            Lenient::Valid(broker.consumer_heartbeat_ms.or(consumer.heartbeat_interval_ms.0));
+        (broker.consumer_session_ms, broker.consumer_heartbeat_ms) = (session, interval);
+        (broker.consumer_min_session_ms, broker.consumer_min_heartbeat_ms) = (session, interval);
+    }
+    let default = ConsumerConfig::default();
+    consumer.session_timeout_ms = default.session_timeout_ms;
+    consumer.heartbeat_interval_ms = default.heartbeat_interval_ms;
+    consumer.partition_assignment_strategy = default.partition_assignment_strategy;
+    consumer.group_instance_id = None;
+    consumer.group_protocol = Lenient::Valid(GroupProtocol::Consumer);
+    consumer.group_remote_assignor =
+        Lenient::Valid(pick(rng, &[RemoteAssignor::Uniform, RemoteAssignor::Range]));
+    *version = Version::V4_0.max(*version);
 }
 
 /// Moves the first topic up to three times in the first seconds, to two or three brokers.
@@ -68,6 +100,7 @@ pub(super) fn reassignments(mut config: Config, rng: &mut Stream, brokers: u32) 
             partition: pick(rng, &[None, Some(0)]),
             replicas: (0..count).map(name).collect(),
             throttle: pick(rng, &[None, Some(1000)]),
+            ..Reassignment::default()
         });
     }
     config

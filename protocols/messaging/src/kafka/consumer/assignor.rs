@@ -42,7 +42,7 @@ impl Strategy {
         partitions: &[TopicPartition],
     ) -> Vec<Vec<TopicPartition>> {
         match self {
-            Strategy::Range => range(members, partitions),
+            Strategy::Range | Strategy::Custom => range(members, partitions),
             Strategy::RoundRobin => round_robin(members, partitions),
             Strategy::Sticky => sticky(members, partitions),
             Strategy::CooperativeSticky => withhold_moved(members, sticky(members, partitions)),

@@ -147,6 +147,12 @@ impl Consumer {
                     max_wait: self.config.fetch_max_wait_ms.span(),
                     min_bytes: self.config.fetch_min_bytes,
                     max_bytes: self.config.max_partition_fetch_bytes,
+                    reset_to: match self.config.auto_offset_reset {
+                        OffsetReset::ByDuration(age) => {
+                            Some(LocalTime(fx.wall().0.saturating_sub(age.0)))
+                        }
+                        _ => None,
+                    },
                     positions,
                 });
                 self.network.send(
@@ -180,18 +186,25 @@ impl Consumer {
                 }
                 // An unclean election removed records that this consumer had read (KIP-320).
                 Data::Diverging { end, .. } => cursor.seek(offset.min(Some(*end))),
-                Data::OutOfRange => cursor.seek(Some(
+                Data::OutOfRange => {
                     match (self.config.auto_offset_reset, self.config.isolation_level) {
-                        (OffsetReset::Earliest, _) => fetched.log_start,
+                        (OffsetReset::Earliest, _) => cursor.seek(Some(fetched.log_start)),
                         (OffsetReset::Latest, IsolationLevel::ReadCommitted) => {
-                            fetched.last_stable.max(fetched.log_start)
+                            cursor.seek(Some(fetched.last_stable.max(fetched.log_start)));
                         }
-                        (OffsetReset::Latest, _) => fetched.high_watermark,
+                        (OffsetReset::Latest, _) => cursor.seek(Some(fetched.high_watermark)),
+                        (OffsetReset::ByDuration(_), _) => {
+                            cursor.seek(fetched.reset_offset);
+                            // Without so recent a record, Java repeats the lookup after a request timeout.
+                            if fetched.reset_offset.is_none() {
+                                cursor.retry_at = fx.now() + self.config.request_timeout_ms.span();
+                            }
+                        }
                         (OffsetReset::None, _) => {
                             return fx.exit("no valid offset, and auto.offset.reset is none");
                         }
-                    },
-                )),
+                    }
+                }
             }
         }
     }

@@ -108,7 +108,7 @@ impl Metadata {
         edit(&mut new);
         finish_move(&mut new);
         let min_isr = new.min_isr(&policy);
-        if config.broker.eligible_leader_replicas_enable {
+        if config.has_eligible_leader_replicas() {
             // The high watermark stops below the minimum ISR, so those who leave then miss nothing.
             new.elr.extend(&old.isr);
             new.elr.retain(|member| new.isr.len() < min_isr && !new.isr.contains(member));

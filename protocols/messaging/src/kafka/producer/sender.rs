@@ -55,7 +55,7 @@ impl Producer {
             {
                 is_due |= index < queue.sealed.len()
                     || !self.blocked.is_empty()
-                    || alarm.is_due(queue.opened + self.config.linger_ms.span(), fx);
+                    || alarm.is_due(queue.opened + fx.config().linger(&self.config).span(), fx);
                 ready.push((*partition, index));
             }
         }
@@ -184,7 +184,7 @@ impl Producer {
 
     /// Fails the batches that are older than `delivery.timeout.ms`.
     pub(super) fn expire_batches(&mut self, fx: &mut Fx<'_>) {
-        let timeout = self.config.delivery_timeout();
+        let timeout = fx.config().delivery_timeout(&self.config);
         if self.network.alarm.covers(self.oldest + timeout, fx) {
             return;
         }

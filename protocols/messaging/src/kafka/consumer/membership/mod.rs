@@ -2,6 +2,9 @@
 //!
 //! Heartbeats run in the background, but a member rejoins only during a poll. An eager member first
 //! revokes all of its partitions; a cooperative one revokes only those that move.
+//! `incremental.rs` replaces these rebalances under the consumer protocol.
+
+mod incremental;
 
 use std::collections::VecDeque;
 
@@ -10,7 +13,7 @@ use rehearsal_sim::time::{LocalTime, Span};
 
 use super::assignor::withhold_moved;
 use super::{Consumer, ConsumerEvent, Subscription};
-use crate::kafka::api::{Error, Join, Request, Response};
+use crate::kafka::api::{Error, GroupHeartbeat, Join, Request, Response};
 use crate::kafka::config::Strategy;
 use crate::kafka::network::{Call, Lane};
 use crate::kafka::partition_map::sorted;
@@ -25,7 +28,7 @@ const JOIN_MARGIN: Span = Span::secs(5);
 pub struct GroupMember {
     pub(in crate::kafka) group: u64,
     pub(in crate::kafka) id: u64,
-    /// 0 until the member has joined.
+    /// The member epoch under the consumer protocol. 0 until the member has joined.
     pub(in crate::kafka) generation: u64,
 }
 
@@ -68,6 +71,7 @@ pub(super) struct Membership {
     last_heartbeat: LocalTime,
     last_auto_commit: LocalTime,
     retry_at: LocalTime,
+    incremental: incremental::Incremental,
 }
 
 impl Membership {
@@ -150,6 +154,9 @@ impl Consumer {
         // Wakes an idle application, which stands for the timeout of a poll without records.
         let timeout = Span(self.config.max_poll_interval_ms.span().0 / 4);
         self.network.alarm.is_due(fx.now() + timeout, fx);
+        if self.is_incremental() {
+            return self.poll_incremental(fx);
+        }
         let is_eager = self.assignor.is_none()
             && self.config.partition_assignment_strategy != Strategy::CooperativeSticky;
         match self.group.phase.clone() {
@@ -169,31 +176,41 @@ impl Consumer {
                 // processed since it rejoined.
                 let has_revoked = self.release(&partitions, ConsumerEvent::Revoked);
                 self.group.phase = if has_revoked { Phase::Rejoin } else { Phase::Stable };
-                let added: Vec<_> = partitions
-                    .iter()
-                    .filter(|id| !self.cursors.contains_key(id))
-                    .copied()
-                    .collect();
-                for partition in &added {
-                    self.cursors.entry(*partition).or_default().needs_committed_offset = true;
-                }
-                self.events.push_back(ConsumerEvent::Assigned(added));
-                self.group.previous = partitions;
+                self.adopt(partitions);
             }
-            Phase::Stable => {
-                let interval = self.config.auto_commit_interval_ms.span();
-                if self.group.commits.is_empty()
-                    && self.network.alarm.every(interval, &mut self.group.last_auto_commit, fx)
-                {
-                    self.auto_commit();
-                }
-            }
+            Phase::Stable => self.auto_commit_if_due(fx),
             Phase::Unsubscribed | Phase::Joining | Phase::Syncing(_) => {}
         }
         if self.group.phase == Phase::Rejoin {
             // Wakes the application for the poll that follows its revocation handler.
             self.network.alarm.is_due(fx.now() + Span::micros(1), fx);
         }
+    }
+
+    /// Adds the partitions of an assignment that are new.
+    fn adopt(&mut self, partitions: Vec<TopicPartition>) {
+        let added: Vec<_> =
+            partitions.iter().filter(|id| !self.cursors.contains_key(id)).copied().collect();
+        for partition in &added {
+            self.cursors.entry(*partition).or_default().needs_committed_offset = true;
+        }
+        self.events.push_back(ConsumerEvent::Assigned(added));
+        self.group.previous = partitions;
+    }
+
+    fn auto_commit_if_due(&mut self, fx: &mut Fx<'_>) {
+        let interval = self.config.auto_commit_interval_ms.span();
+        if self.group.commits.is_empty()
+            && self.network.alarm.every(interval, &mut self.group.last_auto_commit, fx)
+        {
+            self.auto_commit();
+        }
+    }
+
+    /// The partitions whose committed offsets have yet to be fetched.
+    fn without_offsets(&self) -> Vec<TopicPartition> {
+        let unknown = self.cursors.iter().filter(|(_, cursor)| cursor.needs_committed_offset);
+        unknown.map(|(partition, _)| *partition).collect()
     }
 
     /// Commits the positions, whether or not the application has processed the records.
@@ -219,22 +236,22 @@ impl Consumer {
         is_any
     }
 
-    /// Stops heartbeats. A static member sends no LeaveGroup and keeps its session.
+    /// Stops heartbeats. A static member keeps its session, and is silent if its protocol is classic.
     pub(super) fn leave(&mut self, fx: &mut Fx<'_>) {
         let member = self.group.member;
         if !self.group.has_left() {
             self.group.phase = Phase::Evicted;
             if let Some(to) = self.discovery.coordinator(OFFSETS, member.group)
-                && !self.is_static()
+                && (self.is_incremental() || !self.is_static())
                 && self.network.is_ready(to, fx)
             {
-                self.network.send(
-                    to,
-                    Lane::Coordinator,
-                    Request::LeaveGroup(member),
-                    self.config.request_timeout_ms.span(),
-                    fx,
-                );
+                let request = if self.is_incremental() {
+                    Request::ConsumerGroupHeartbeat(member, GroupHeartbeat::Leave)
+                } else {
+                    Request::LeaveGroup(member)
+                };
+                let timeout = self.config.request_timeout_ms.span();
+                self.network.send(to, Lane::Coordinator, request, timeout, fx);
             }
         }
     }
@@ -265,6 +282,9 @@ impl Consumer {
     }
 
     fn coordinator_timeout(&self) -> Span {
+        if self.is_incremental() {
+            return self.config.request_timeout_ms.span();
+        }
         self.config.request_timeout_ms.min(self.config.session_timeout_ms).span()
     }
 
@@ -283,6 +303,9 @@ impl Consumer {
     }
 
     fn next_request(&mut self, fx: &mut Fx<'_>) -> Option<Request> {
+        if self.is_incremental() {
+            return self.next_incremental_request(fx);
+        }
         let (group, config) = (&mut self.group, &self.config);
         let is_member = matches!(group.phase, Phase::Stable | Phase::Rejoin | Phase::Assigned(_))
             && group.member.generation > 0;
@@ -304,8 +327,7 @@ impl Consumer {
         {
             return Some(Request::Heartbeat(group.member));
         }
-        let unknown = self.cursors.iter().filter(|(_, cursor)| cursor.needs_committed_offset);
-        let unknown: Vec<_> = unknown.map(|(partition, _)| *partition).collect();
+        let (group, unknown) = (&self.group, self.without_offsets());
         match (&group.phase, group.commits.front()) {
             (Phase::Syncing(assignments), _) => {
                 Some(Request::SyncGroup(group.member, assignments.clone()))
@@ -335,6 +357,9 @@ impl Consumer {
         response: &Response,
         fx: &mut Fx<'_>,
     ) {
+        if self.is_incremental() && self.on_incremental_response(call, response, fx) {
+            return;
+        }
         match (&*call.request, response) {
             (Request::LeaveGroup(_), _) => {}
             (_, Response::Failed(error)) => self.on_coordinator_error(call, *error, fx),
@@ -387,6 +412,10 @@ impl Consumer {
                 }
                 self.fail_commit(fx);
             }
+            (Error::InconsistentGroupProtocol, _) => {
+                group.phase = Phase::Unsubscribed;
+                fx.exit("the group's members use another group.protocol");
+            }
             (Error::InvalidSessionTimeout, _) => {
                 group.phase = Phase::Unsubscribed;
                 fx.exit("the broker refused session.timeout.ms");
@@ -397,6 +426,8 @@ impl Consumer {
             }
             _ => {
                 group.retry_at = fx.now() + self.discovery.backoff;
+                group.incremental.is_urgent |=
+                    matches!(*call.request, Request::ConsumerGroupHeartbeat(..));
                 self.discovery.forget_coordinator();
                 if let Phase::Syncing(_) = group.phase {
                     group.phase = Phase::Joining;

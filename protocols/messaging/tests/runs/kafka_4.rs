@@ -1,0 +1,89 @@
+//! The defaults of Kafka 4, and its consumer group protocol (KIP-848).
+
+use rehearsal_protocols_messaging::entries::ALL;
+use rehearsal_protocols_testing::scenarios::{load, run};
+use rehearsal_sim::record::Head;
+
+const SECOND: i64 = 1_000_000_000;
+
+/// Runs three partitions at 30 records/s for 30 s, and checks the invariants.
+fn head(faults: &str, settings: &[&str]) -> Head {
+    let faults = format!("fault=[{faults}]");
+    let settings = [&[&faults, "expect=[]"], settings].concat();
+    let head = run(&load(ALL, "kafka/broker-crash", &settings, &[]).unwrap(), 1);
+    assert!(head.violations.iter().all(|it| it.property == "progress"), "{}", head.headline());
+    head
+}
+
+/// The same with two members, a 1 s heartbeat and a 10 s session.
+fn group(faults: &str, settings: &[&str]) -> impl Fn(&str) -> i64 + use<> {
+    let common = [
+        "cluster.consumers=2",
+        "kafka.version=4.1",
+        "kafka.consumer.group.protocol=consumer",
+        "kafka.broker.group.consumer.heartbeat.interval.ms=1000",
+        "kafka.broker.group.consumer.session.timeout.ms=10000",
+    ];
+    let head = head(faults, &[&common, settings].concat());
+    move |name| head.metrics.get(name).copied().unwrap_or(0)
+}
+
+#[test]
+fn a_written_value_overrides_the_default_of_the_version() {
+    let latency = |settings: &[&str]| head("", settings).metrics["latency_p50_ns"];
+    let (old, new) = (latency(&[]), latency(&["kafka.version=4.0.1"]));
+    assert!(new > old + 3_000_000, "{old} {new}");
+    assert_eq!(latency(&["kafka.version=4.0", "kafka.producer.linger.ms=0"]), old);
+    assert_eq!(latency(&["kafka.producer.linger.ms=5"]), new);
+    assert!(load(ALL, "kafka/broker-crash", &["kafka.version=4.10.0"], &[]).is_err());
+}
+
+#[test]
+fn a_member_that_stops_hands_over_without_a_repeat() {
+    let manual = ["kafka.consumer.enable.auto.commit=false", "kafka.sink.process_time=10ms"];
+    for settings in [&[][..], &manual, &["kafka.consumer.group.remote.assignor=range"]] {
+        let metric = group("{ at = '7s', stop = 'consumer1', restart_after = '5s' }", settings);
+        assert!(metric("stall_ns") < 2 * SECOND, "{settings:?}");
+        assert_eq!(metric("records_delivered"), metric("records_sent"), "{settings:?}");
+        assert_eq!([metric("records_duplicated"), metric("rebalances")], [0, 4], "{settings:?}");
+    }
+}
+
+#[test]
+fn a_frozen_member_is_fenced_after_the_brokers_session_timeout() {
+    let metric = group("{ at = '7s', freeze = 'consumer1', for = '15s' }", &[]);
+    assert!((9 * SECOND..12 * SECOND).contains(&metric("stall_ns")), "{}", metric("stall_ns"));
+    assert_eq!(
+        [metric("members_expired"), metric("rebalances"), metric("records_lost")],
+        [1, 4, 0]
+    );
+}
+
+#[test]
+fn a_static_member_can_return_only_if_it_left() {
+    let restart = |action| {
+        let fault = format!("{{ at = '7s', {action} = 'consumer1', restart_after = '2s' }}");
+        let metric = group(&fault, &["kafka.consumer.group.instance.id=a"]);
+        ["rebalances", "instance_ids_unreleased", "members_expired"].map(metric)
+    };
+    assert_eq!(restart("stop"), [2, 0, 0]);
+    assert_eq!(restart("kill"), [3, 1, 1]);
+}
+
+#[test]
+fn a_group_survives_the_failover_of_its_coordinator() {
+    let metric = group("{ at = '7s', kill = 'n2' }", &[]);
+    assert_eq!([metric("rebalances"), metric("members_expired")], [2, 0]);
+    assert_eq!([metric("records_duplicated"), metric("records_in_flight")], [0, 0]);
+}
+
+#[test]
+fn by_duration_skips_only_older_records() {
+    let skipped = |reset| {
+        let delay = "kafka.broker.group.initial.rebalance.delay.ms=10000";
+        head("", &[delay, reset]).metrics["records_lost_by_consumer"]
+    };
+    assert_eq!(skipped("kafka.consumer.auto.offset.reset=by_duration:PT1M"), 0);
+    // The first 6 s of 30 records/s.
+    assert!((150..210).contains(&skipped("kafka.consumer.auto.offset.reset=by_duration:PT4S")));
+}
