@@ -232,6 +232,20 @@ fn a_new_spark_query_skips_existing_records() {
 }
 
 #[test]
+fn the_kafka_version_and_group_protocol_reach_the_clients() {
+    let median = |settings| job("", settings).metrics["latency_p50_ns"];
+    // Both the input's producer and the job's linger for 5 ms.
+    assert!(median("version=4.1") >= median("") + SECOND / 100);
+    assert!(median("version=4.1 producer.linger.ms=0") < median("version=4.1"));
+    for engine in ["flink", "kafka-streams"] {
+        let modern =
+            format!("duration=65s engine={engine} version=4.1 consumer.group.protocol=consumer");
+        assert_eq!(job("", &modern).metrics["delivered"], 300);
+        assert!(!diagnostics(&modern).unwrap().contains("refuses"), "{engine}");
+    }
+}
+
+#[test]
 fn real_setting_names_and_values_load() {
     for settings in [
         "flink.restart-strategy=fixed-delay flink.high-availability=zookeeper",

@@ -42,6 +42,7 @@ impl From<Settings> for Config {
     fn from(settings: Settings) -> Config {
         let Settings { input, job, engine, .. } = &settings;
         let mut kafka = kafka::Config::default();
+        kafka.version = settings.version;
         kafka.broker = settings.broker.clone();
         kafka.producer = settings.producer.clone();
         kafka.consumer = settings.consumer.clone();

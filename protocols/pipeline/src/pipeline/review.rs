@@ -1,7 +1,7 @@
 //! Validation of the settings.
 
 use rehearsal_protocols_common::limits;
-use rehearsal_protocols_messaging::kafka::Millis;
+use rehearsal_protocols_messaging::kafka::{ConsumerConfig, Millis};
 use rehearsal_protocols_streaming::windowing::Windows;
 use rehearsal_sim::protocol::{self, Remark};
 use rehearsal_sim::random::Stream;
@@ -74,7 +74,12 @@ impl Config {
     /// Kafka's warnings about the consumers of Kafka Streams, which can have their own timeouts.
     fn review_job_consumer(&self, round_trip: Span, known: &[Remark]) -> Vec<Remark> {
         let mut kafka = self.kafka.clone();
-        kafka.consumer = self.job_consumer();
+        // Kafka Streams uses the classic group protocol, whatever the output consumers use.
+        let job = self.job_consumer();
+        kafka.consumer = ConsumerConfig::default();
+        kafka.consumer.session_timeout_ms = job.session_timeout_ms;
+        kafka.consumer.heartbeat_interval_ms = job.heartbeat_interval_ms;
+        kafka.consumer.max_poll_interval_ms = job.max_poll_interval_ms;
         let all = protocol::Config::review(&kafka, round_trip).into_iter();
         let new = all.filter(|remark| !remark.is_error && !known.contains(remark));
         new.map(|remark| Remark { key: "streams.session.timeout.ms", ..remark }).collect()

@@ -1,6 +1,8 @@
 //! The `[pipeline]` table.
 
-use rehearsal_protocols_messaging::kafka::{BrokerConfig, ConsumerConfig, Millis, ProducerConfig};
+use rehearsal_protocols_messaging::kafka::{
+    BrokerConfig, ConsumerConfig, Millis, ProducerConfig, Version, with_written_keys,
+};
 use rehearsal_sim::law::{KeyLaw, Law};
 use rehearsal_sim::time::Span;
 use schemars::JsonSchema;
@@ -57,12 +59,17 @@ table! {
         "streams" streams: Streams = Streams::default(),
         /// Settings of the Spark engine.
         "spark" spark: Spark = Spark::default(),
+        /// The Kafka release whose defaults apply: "3.9", "4.0", "4.1" or "4.2". Default "3.9".
+        "version" version: Version = Version::V3_9,
         /// Kafka broker settings. Their topic defaults apply to every topic.
+        #[serde(deserialize_with = "with_written_keys")]
         "broker" broker: BrokerConfig = BrokerConfig::default(),
         /// Settings of the input producers. The job's producers share `request.timeout.ms`.
+        #[serde(deserialize_with = "with_written_keys")]
         "producer" producer: ProducerConfig = ProducerConfig::default(),
         /// Settings of the output consumers. The job's consumers share the timeouts, fetch limits
         /// and `group.instance.id`.
+        #[serde(deserialize_with = "with_written_keys")]
         "consumer" consumer: ConsumerConfig = ConsumerConfig::default(),
         /// Time until a broker's page cache is written to disk. `crash` and `power_off` lose the
         /// cache, while `kill` and `stop` keep it. Default 30s.
@@ -156,6 +163,10 @@ table! {
         probing.rebalance.interval.ms task.timeout.ms topology.optimization main.consumer.* \
         restore.consumer.* global.consumer.* admin.* topic.* auto.* delivery.timeout.ms \
         request.timeout.ms acks retries"))]
+    #[schemars(extend("x-affects-results" = "replication.factor num.stream.threads acks retries \
+        producer.acks producer.retries delivery.timeout.ms producer.delivery.timeout.ms \
+        producer.linger.ms request.timeout.ms task.timeout.ms max.task.idle.ms \
+        acceptable.recovery.lag max.warmup.replicas probing.rebalance.interval.ms"))]
     Streams {
         /// Whether commits use transactions. Default "at_least_once".
         "processing.guarantee" guarantee: Processing = Processing::AtLeastOnce,

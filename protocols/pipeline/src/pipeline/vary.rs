@@ -1,6 +1,6 @@
 //! Random settings for swarm runs.
 
-use rehearsal_protocols_messaging::kafka::Millis;
+use rehearsal_protocols_messaging::kafka::{Millis, Version};
 use rehearsal_sim::random::Stream;
 use rehearsal_sim::time::Span;
 
@@ -11,7 +11,19 @@ fn pick<T: Copy>(rng: &mut Stream, choices: &[T]) -> T {
     choices[rng.index(choices.len())]
 }
 
+/// A generated scenario sets every key, so it must hold the defaults of its Kafka version.
+fn write_version_defaults(Settings { version, broker, producer, .. }: &mut Settings) {
+    if *version >= Version::V4_0 {
+        broker.transaction_version = 2;
+        if producer.linger_ms == Millis(0) {
+            producer.linger_ms = Millis(5);
+        }
+    }
+    broker.eligible_leader_replicas_enable |= *version >= Version::V4_1;
+}
+
 pub(super) fn vary(mut settings: Settings, rng: &mut Stream) -> Settings {
+    write_version_defaults(&mut settings);
     let Settings { engine, job, flink, streams, spark, broker, .. } = &mut settings;
     *engine = pick(rng, &[Engine::Flink, Engine::KafkaStreams, Engine::Spark]);
     let is_exact = rng.below(4) > 0;

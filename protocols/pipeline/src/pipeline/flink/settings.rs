@@ -27,6 +27,10 @@ const UNMODELLED: &str = "\
 table! {
     /// Flink settings, with the names and defaults of Flink 2.3 unless noted.
     #[schemars(extend("x-properties" = UNMODELLED))]
+    #[schemars(extend("x-affects-results" = "jobmanager.scheduler taskmanager.load-balance.mode \
+        taskmanager.memory.segment-size taskmanager.network.* taskmanager.resource-id \
+        execution.runtime-mode execution.checkpointing.aligned-checkpoint-timeout \
+        execution.checkpointing.incremental execution.checkpointing.interval-during-backlog"))]
     Flink {
         /// Number of subtasks. Default 1.
         #[schemars(range(min = 1, max = 32))]
