@@ -39,6 +39,20 @@ macro_rules! settings {
             fn set_written(&mut self, keys: crate::kafka::config::written::WrittenKeys) {
                 self.written = keys;
             }
+
+            fn serialize_except<M: serde::ser::SerializeMap>(
+                &self,
+                omitted: &[&str],
+                mut map: M,
+            ) -> Result<M::Ok, M::Error> {
+                $(if !omitted.contains(&$name) {
+                    map.serialize_entry($name, &self.$field)?;
+                })*
+                $($(if !omitted.contains(&$key) {
+                    map.serialize_entry($key, &self.$private)?;
+                })*)?
+                map.end()
+            }
         }
 
         impl Default for $table {
@@ -98,6 +112,7 @@ settings! {
         "producer" producer: ProducerConfig = ProducerConfig::default(),
         /// Consumer settings.
         #[serde(deserialize_with = "with_written_keys")]
+        #[serde(serialize_with = "rejected::without_rejected_keys")]
         "consumer" consumer: ConsumerConfig = ConsumerConfig::default(),
         /// The topics. Default: one topic, `events`.
         "topic" topic: Vec<TopicConfig> = vec![TopicConfig::default()],

@@ -3,15 +3,28 @@
 //! Scenarios could set the group keys before they were modelled, so those cause only warnings.
 
 use rehearsal_sim::protocol::Remark;
+use serde::Serializer;
 
 use super::review::{error, warning};
+use super::written::Table;
 use super::{Acks, Config, ConsumerConfig, OffsetReset, Strategy, Version};
 
 pub(super) fn settings(config: &Config) -> Vec<Remark> {
     let mut remarks = consumer_keys(&config.consumer);
     remarks.extend(group_timeouts(config));
     remarks.extend(by_version(config));
+    remarks.extend(small_segments(config));
     remarks
+}
+
+/// Serializes a consumer's settings so that Kafka would accept them.
+pub(super) fn without_rejected_keys<S: Serializer>(
+    consumer: &ConsumerConfig,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    let classic = ["session.timeout.ms", "heartbeat.interval.ms", "partition.assignment.strategy"];
+    let omitted = if consumer.uses_consumer_protocol() { &classic[..] } else { &[] };
+    consumer.serialize_except(omitted, serializer.serialize_map(None)?)
 }
 
 fn consumer_keys(consumer: &ConsumerConfig) -> Vec<Remark> {
@@ -96,6 +109,17 @@ fn group_timeouts(config: &Config) -> impl Iterator<Item = Remark> {
         );
         warning(key, &message, help)
     })
+}
+
+fn small_segments(config: &Config) -> Option<Remark> {
+    let is_small = |bytes: Option<u64>| bytes.is_some_and(|bytes| bytes < 1 << 20);
+    let key = if is_small(config.broker.log_segment_bytes.get()) {
+        "broker.log.segment.bytes"
+    } else {
+        config.topic.iter().any(|topic| is_small(topic.segment_bytes.get())).then_some("topic")?
+    };
+    let message = "Kafka 4.1 rejects segments below 1 MiB; the simulation uses them anyway";
+    (config.version >= Version::V4_1).then(|| warning(key, message, "use at least 1048576 bytes"))
 }
 
 fn by_version(config: &Config) -> Vec<Remark> {

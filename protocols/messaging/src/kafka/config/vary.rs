@@ -4,10 +4,7 @@ use rehearsal_sim::random::Stream;
 use rehearsal_sim::time::Span;
 
 use super::values::{GroupProtocol, Lenient, RemoteAssignor};
-use super::{
-    Acks, CleanupPolicy, Config, ConsumerConfig, IsolationLevel, Millis, Reassignment, Strategy,
-    Version,
-};
+use super::{Acks, CleanupPolicy, Config, IsolationLevel, Millis, Reassignment, Strategy, Version};
 
 fn pick<T: Copy>(rng: &mut Stream, choices: &[T]) -> T {
     choices[rng.index(choices.len())]
@@ -77,10 +74,6 @@ fn use_consumer_protocol(config: &mut Config, rng: &mut Stream) {
         (broker.consumer_session_ms, broker.consumer_heartbeat_ms) = (session, interval);
         (broker.consumer_min_session_ms, broker.consumer_min_heartbeat_ms) = (session, interval);
     }
-    let default = ConsumerConfig::default();
-    consumer.session_timeout_ms = default.session_timeout_ms;
-    consumer.heartbeat_interval_ms = default.heartbeat_interval_ms;
-    consumer.partition_assignment_strategy = default.partition_assignment_strategy;
     consumer.group_instance_id = None;
     consumer.group_protocol = Lenient::Valid(GroupProtocol::Consumer);
     consumer.group_remote_assignor =

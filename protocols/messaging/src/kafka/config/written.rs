@@ -6,6 +6,7 @@ use std::marker::PhantomData;
 
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{DeserializeSeed, IntoDeserializer, MapAccess, Visitor};
+use serde::ser::SerializeMap;
 use serde::{Deserialize, Deserializer};
 
 /// The keys that a table sets.
@@ -22,6 +23,13 @@ impl WrittenKeys {
 pub trait Table {
     /// Stores the keys that the table sets.
     fn set_written(&mut self, keys: WrittenKeys);
+
+    /// Serializes the settings whose keys are not in `omitted`.
+    fn serialize_except<M: SerializeMap>(
+        &self,
+        omitted: &[&str],
+        map: M,
+    ) -> Result<M::Ok, M::Error>;
 }
 
 /// Deserializes a broker, producer or consumer table whose keys override the defaults of any
