@@ -44,7 +44,8 @@ fn consumer_keys(consumer: &ConsumerConfig) -> Vec<Remark> {
         ),
         (
             "consumer.partition.assignment.strategy",
-            strategy != default.partition_assignment_strategy,
+            // A pipeline's job chooses its own strategy, so only a written key counts.
+            false,
             "remove it, and set `consumer.group.remote.assignor`",
         ),
     ];
