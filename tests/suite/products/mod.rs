@@ -6,6 +6,7 @@ mod differential;
 mod etcd;
 mod kafka;
 mod pipeline;
+mod recordings;
 mod settings;
 mod zookeeper;
 
