@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rehearsal_sim::parse::{ParseError, Segment, parse};
+use rehearsal_sim::parse::{ParseError, Problem, Segment, parse};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
@@ -20,7 +20,7 @@ pub(crate) struct Desk<'a> {
     pub(crate) findings: Vec<Finding>,
 }
 
-/// A deserialization error: the path within the section, and serde's message.
+/// A deserialization error: the path within the section, and the text of a [`Problem`].
 pub(crate) struct Complaint {
     pub(crate) path: Path,
     pub(crate) message: String,
@@ -114,16 +114,16 @@ impl<'a> Desk<'a> {
             && let Some(mut complaint) = first_error(&value)
         {
             complaint.path = self.tree.nearest(base).with_dotted_keys(&complaint.path);
-            let missing = diagnose::missing_field(&complaint.message);
-            let is_echo = match missing {
-                Some(field) => removed.contains(&complaint.path.key(field)),
-                None => removed.iter().any(|gone| complaint.path.is_prefix_of(gone)),
+            let problem = Problem::from_message(&complaint.message);
+            let is_echo = match &problem {
+                Problem::MissingKey(key) => removed.contains(&complaint.path.key(key)),
+                _ => removed.iter().any(|gone| complaint.path.is_prefix_of(gone)),
             };
             if !is_echo {
                 let at = base.join(&complaint.path);
                 let is_here = match complaint.path.0.as_slice() {
                     [] => true,
-                    [Step::Key(key)] => diagnose::unknown_field(&complaint.message) == Some(key),
+                    [Step::Key(key)] => problem.unknown_key() == Some(key),
                     _ => false,
                 };
                 let known = if is_here { known } else { &[] };
@@ -131,7 +131,7 @@ impl<'a> Desk<'a> {
                 self.say(finding);
             }
             let mut culprit = complaint.path;
-            if let Some(field) = diagnose::unknown_field(&complaint.message) {
+            if let Some(field) = problem.unknown_key() {
                 let last = culprit.0.last();
                 if last != Some(&Step::Key(field.to_owned())) {
                     culprit = culprit.key(field);
@@ -157,7 +157,7 @@ impl From<ParseError> for Complaint {
             _ => None,
         };
         let path = Path(error.path.into_iter().filter_map(step).collect());
-        Complaint { path, message: error.message }
+        Complaint { path, message: error.problem.to_string() }
     }
 }
 

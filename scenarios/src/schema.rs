@@ -5,6 +5,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::parse::{Problem, parse};
 use schemars::JsonSchema;
 use schemars::generate::{SchemaGenerator, SchemaSettings};
 use serde::de::DeserializeOwned;
@@ -18,8 +19,7 @@ use crate::language::{
     Top, TopologyTable, WorkloadTable,
 };
 use crate::matrix::MOST_POINTS;
-use crate::read::{Complaint, deserialize};
-use crate::{diagnose, toml_text};
+use crate::toml_text;
 
 /// The schema (draft 2020-12) of every scenario that these protocols can be given.
 pub fn schema(catalog: &[Entry]) -> Value {
@@ -143,7 +143,7 @@ pub(crate) fn of_config(entry: &Entry) -> Rc<Value> {
 /// The schema of a table, in place of a reference to it.
 fn object<T: JsonSchema + DeserializeOwned>(generator: &mut SchemaGenerator) -> Value {
     let mut schema = T::json_schema(generator).to_value();
-    schema[ORDER] = key_order(deserialize::<T>(&unknown_key()).err());
+    schema[ORDER] = key_order(parse::<T>(&unknown_key()).err().map(|error| error.problem));
     schema
 }
 
@@ -151,12 +151,12 @@ fn object<T: JsonSchema + DeserializeOwned>(generator: &mut SchemaGenerator) -> 
 fn inner<T: JsonSchema + DeserializeOwned>(definitions: &mut Map<String, Value>) {
     let definition = definitions.get_mut(T::schema_name().as_ref());
     definition.expect("some table has it")[ORDER] =
-        key_order(deserialize::<T>(&unknown_key()).err());
+        key_order(parse::<T>(&unknown_key()).err().map(|error| error.problem));
 }
 
-/// Extracts a table's keys from serde's unknown-field error, which lists them in declaration order.
-fn key_order(error: Option<Complaint>) -> Value {
-    json!(diagnose::expected_names(&error.map(|error| error.message).unwrap_or_default()))
+/// A table's keys in declaration order, from its rejection of an unknown key.
+fn key_order(rejection: Option<Problem>) -> Value {
+    rejection.map_or(json!([]), |problem| json!(problem.known_names()))
 }
 
 /// The schema keyword for the declaration order of keys; `properties` is sorted alphabetically.
@@ -168,15 +168,12 @@ fn unknown_key() -> Value {
 
 /// Adds the order of the keys to a protocol's table and to the tables in it, reached by `within`.
 fn add_order(root: &mut Value, at: &str, entry: &Entry, within: &dyn Fn(Value) -> Value) {
-    let refusal = (entry.configure)(&within(unknown_key())).err().map(|error| error.message);
-    let refusal = refusal.unwrap_or_default();
-    let names: Vec<String> =
-        diagnose::expected_names(&refusal).into_iter().map(str::to_owned).collect();
+    let refusal = (entry.configure)(&within(unknown_key())).err();
     let Some(table) = root.pointer_mut(at) else { return };
     if !table["properties"].is_object() || table[ORDER].is_array() {
         return;
     }
-    table[ORDER] = json!(names);
+    table[ORDER] = key_order(refusal.map(|error| Problem::from_message(&error.message)));
     let inner: Vec<(String, String)> = table["properties"]
         .as_object()
         .into_iter()

@@ -286,7 +286,8 @@ pub(crate) fn parse<T: DeserializeOwned>(table: &Value) -> Result<T, ConfigError
 
 #[inline(never)]
 fn config_error(error: ParseError) -> ConfigError {
-    ConfigError { path: error.dotted_path(), message: error.message }
+    let (path, problem) = (error.dotted_path(), error.problem);
+    ConfigError { path, message: problem.to_string() }
 }
 
 /// Opens a configuration that this protocol's entry made.

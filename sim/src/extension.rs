@@ -14,6 +14,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
 use crate::catalog::{ConfigError, parse};
+use crate::parse::{NameKind, Problem};
 use crate::plan::ErasedConfig;
 use crate::protocol::{Config, Remark};
 
@@ -139,8 +140,12 @@ fn configure<E: ConfigExtension>(table: &Value) -> Result<ErasedConfig, ConfigEr
 
 /// Adds `keys` to the error for an unknown top-level key, so that the loader can suggest them.
 fn also_expecting(mut error: ConfigError, keys: &Map<String, Value>) -> ConfigError {
-    if error.message.starts_with(&format!("unknown field `{}`, expected", error.path)) {
-        error.message.extend(keys.keys().map(|key| format!(", `{key}`")));
+    let mut problem = Problem::from_message(&error.message);
+    if let Problem::Unknown { kind: NameKind::Key, name, known } = &mut problem
+        && *name == error.path
+    {
+        known.extend(keys.keys().cloned());
+        error.message = problem.to_string();
     }
     error
 }

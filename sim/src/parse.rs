@@ -4,6 +4,8 @@
 //! code is compiled for each deserializer and each of its entry points, so this one calls as few of a
 //! visitor's methods as possible, and tracks the path in code that is not generic.
 
+mod problem;
+
 use std::cell::RefCell;
 
 use serde::de::value::BorrowedStrDeserializer;
@@ -12,7 +14,10 @@ use serde::de::{
     Visitor,
 };
 use serde::forward_to_deserialize_any;
-use serde_json::{Error, Number, Value};
+use serde_json::{Number, Value};
+
+use self::problem::Error;
+pub use self::problem::{NameKind, Problem};
 
 /// One step from a value to a part of it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,8 +37,8 @@ pub enum Segment<S = String> {
 pub struct ParseError {
     /// The path of the offending value.
     pub path: Vec<Segment>,
-    /// Serde's message.
-    pub message: String,
+    /// What is wrong with it.
+    pub problem: Problem,
 }
 
 impl ParseError {
@@ -55,20 +60,20 @@ impl ParseError {
 /// Deserializes a value.
 pub fn parse<T: DeserializeOwned>(value: &Value) -> Result<T, ParseError> {
     let path = Path::default();
-    T::deserialize(Reader { value, path: &path }).map_err(|error| located(&path, &error))
+    T::deserialize(Reader { value, path: &path }).map_err(|error| located(&path, error))
 }
 
 /// The path of the value that is being read. An error leaves it there.
 type Path<'de> = RefCell<Vec<Segment<&'de str>>>;
 
 #[inline(never)]
-fn located(path: &Path<'_>, error: &Error) -> ParseError {
+fn located(path: &Path<'_>, error: Error) -> ParseError {
     let own = |segment: &Segment<&str>| match *segment {
         Segment::Index(index) => Segment::Index(index),
         Segment::Key(key) => Segment::Key(key.to_owned()),
         Segment::Variant(name) => Segment::Variant(name.to_owned()),
     };
-    ParseError { path: path.borrow().iter().map(own).collect(), message: error.to_string() }
+    ParseError { path: path.borrow().iter().map(own).collect(), problem: *error.0 }
 }
 
 #[derive(Clone, Copy)]
@@ -485,11 +490,18 @@ mod tests {
                 }
                 // serde_json does not name a key that should have been a number.
                 (Err(actual), Err(_)) if key == "by_number" && value.get("from").is_some() => {
-                    assert_eq!(actual.message, "invalid type: string \"from\", expected u32");
+                    assert_eq!(
+                        actual.problem.to_string(),
+                        "invalid type: string \"from\", expected u32"
+                    );
                 }
                 (Err(actual), Err(expected)) => {
                     let expected = (expected.path().to_string(), expected.inner().to_string());
-                    assert_eq!((actual.dotted_path(), actual.message), expected, "{table}");
+                    assert_eq!(
+                        (actual.dotted_path(), actual.problem.to_string()),
+                        expected,
+                        "{table}"
+                    );
                     rejected += 1;
                 }
                 (actual, expected) => panic!("{table}: {actual:?}, expected {expected:?}"),

@@ -116,6 +116,26 @@ fn errors_do_not_quote_a_secret() {
 }
 
 #[test]
+fn the_error_for_a_misspelled_setting_quotes_its_value() {
+    let place = Place::new();
+    for (protocol, setting) in [("kafka", "producer.linger.mss"), ("hadoop", "dfs.replicaton")] {
+        let header = format!("protocol = '{protocol}'\nduration = '1s'\n");
+        place.write("right.toml", &header);
+        place.write("wrong.toml", format!("{header}{protocol}.{setting} = 37"));
+        for line in
+            ["run wrong.toml".into(), format!("run right.toml --set {protocol}.{setting}=37")]
+        {
+            let error = place.run_line(&line).exits(2).err;
+            assert!(error.contains("37") && !error.contains("hidden-"), "{error}");
+        }
+        let error =
+            place.run_line(&format!("run right.toml --set {protocol}.{setting}_token={SECRET}"));
+        assert!(error.err.contains("`hidden-1` stands for your value"), "{error:?}");
+        assert!(!error.err.contains(SECRET), "{error:?}");
+    }
+}
+
+#[test]
 fn modelled_values_stay_visible_and_the_command_reproduces_the_run() {
     let place = place();
     let line = "run in/a.toml --json --set kafka.producer.acks=1 --set kafka.producer.client.id=";

@@ -1,61 +1,51 @@
-//! What serde says about a value, in the words of this house. Serde's wording is known here and
-//! nowhere else.
+//! Turns deserialization errors into diagnostics with hints.
 
+use rehearsal_core::quantity::split_range;
+use rehearsal_sim::law::Law;
+use rehearsal_sim::parse::{NameKind, Problem, parse};
+use rehearsal_sim::skew::{Drift, Offset, Skew};
+use rehearsal_sim::time::{Span, SpanRange};
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use crate::language;
+use crate::amounts::Size;
 use crate::report::Finding;
-use crate::suggest;
 use crate::tree::{Data, Path, Step, Tree};
+use crate::values::Rate;
+use crate::{language, properties, suggest};
 
-/// The key that nobody reads, where this is the complaint.
-pub(crate) fn unknown_field(message: &str) -> Option<&str> {
-    let rest = message
-        .strip_prefix("unknown field `")
-        .or(message.strip_prefix("unknown distribution `"))?;
-    let end = rest.find("`, expected").or_else(|| rest.find("`, there are no fields"))?;
-    Some(&rest[..end])
-}
-
-/// The key that has to be there, where this is the complaint.
-pub(crate) fn missing_field(message: &str) -> Option<&str> {
-    message.strip_prefix("missing field `")?.strip_suffix('`')
-}
-
-/// The finding for what serde says about the value at `at`. `known` are keys of the same table that
-/// serde does not know about.
+/// The finding for the value at `at`, given the text of its [`Problem`]. `known` are keys of the same
+/// table that the deserializer does not know about.
 pub(crate) fn misread(tree: &Tree, at: &Path, message: &str, known: &[&str]) -> Finding {
-    if let Some(field) = unknown_field(message) {
-        let table = match at.split_last() {
-            Some((parent, Step::Key(last))) if last == field => parent,
-            _ => at.clone(),
-        };
-        let mut candidates = expected_names(message);
-        candidates.extend(known);
-        return unknown_key(tree, &table, field, &candidates);
-    }
-    if let Some(field) = missing_field(message) {
-        return missing_key(tree, at, field);
-    }
-    if let Some(rest) = message.strip_prefix("unknown variant `")
-        && let Some((word, _)) = rest.split_once("`, expected")
-    {
-        return unknown_word(tree, at, word, &expected_names(message));
-    }
-    for prefix in ["invalid type: ", "invalid value: ", "invalid length "] {
-        if let Some(rest) = message.strip_prefix(prefix)
-            && let Some((_, expected)) = rest.split_once(", expected ")
-        {
-            return wrong_value(tree, at, expected);
+    let problem = Problem::from_message(message);
+    let mut candidates: Vec<&str> = problem.known_names().iter().map(String::as_str).collect();
+    match &problem {
+        Problem::Unknown { kind: NameKind::Variant, name, .. } => {
+            unknown_word(tree, at, name, &candidates)
         }
+        Problem::Unknown { name, .. } => {
+            let table = match at.split_last() {
+                Some((parent, Step::Key(last))) if last == name => parent,
+                _ => at.clone(),
+            };
+            candidates.extend(known);
+            unknown_key(tree, &table, name, &candidates)
+        }
+        Problem::MissingKey(key) => missing_key(tree, at, key),
+        Problem::Mismatch { expected, .. } => wrong_value(tree, at, expected),
+        _ => sentence(tree, at, message),
     }
-    sentence(tree, at, message)
 }
 
-/// The names that serde would have taken: those in backticks behind the last "expected".
-pub(crate) fn expected_names(message: &str) -> Vec<&str> {
-    let list = message.rsplit_once("`, expected").map_or("", |(_, list)| list);
-    list.split('`').skip(1).step_by(2).collect()
+/// Whether `expected` is how `T` describes itself in a [`Problem::Mismatch`].
+fn is<T: DeserializeOwned>(expected: &str) -> bool {
+    let problem = parse::<T>(&Value::Null).err().map(|error| error.problem);
+    matches!(problem, Some(Problem::Mismatch { expected: own, .. }) if own == expected)
+}
+
+fn is_duration(expected: &str) -> bool {
+    let types = [is::<Span>, is::<SpanRange>, is::<Law>, is::<Offset>, is::<Skew<Offset>>];
+    types.iter().any(|is| is(expected))
 }
 
 /// A key that does not exist.
@@ -81,6 +71,13 @@ pub(crate) fn unknown_key(tree: &Tree, table: &Path, key: &str, candidates: &[&s
         }
         _ => finding,
     };
+    let value = tree.at(&table.key(key)).and_then(Tree::as_str);
+    let finding =
+        finding.help_if(value.filter(|value| properties::is_placeholder(value)).map(|name| {
+            format!(
+                "`{name}` stands for your value, which is not printed because it could be a secret"
+            )
+        }));
     match names.as_slice() {
         [] => finding.help(format!("{place} has no keys")),
         names => finding.help(format!("{place} accepts {}", suggest::list(names.iter().copied()))),
@@ -116,16 +113,28 @@ fn wrong_value(tree: &Tree, at: &Path, expected: &str) -> Finding {
 /// Converts a value parser's error, which may end with a hint after its last colon.
 fn sentence(tree: &Tree, at: &Path, message: &str) -> Finding {
     let (what, help) = split_cure(message);
-    let help = help.or(what.ends_with("ends before it begins").then_some("swap the bounds"));
-    let finding = Finding::error(tree.site(at), what).help_if(help.map(str::to_owned));
-    match tree.at(at) {
-        Some(value) if !what.contains("drift") => finding.help_if(percentage(value)),
-        Some(_) => finding,
-        None => finding,
-    }
+    let value = tree.at(at);
+    let text = value.and_then(Tree::as_str);
+    let help = help.or(text.is_some_and(is_reversed_range).then_some("swap the bounds"));
+    // A drift is no probability, and its error already names the unit.
+    let is_drift = text.is_some_and(|text| Drift::parse(text).is_err_and(|own| own == message));
+    Finding::error(tree.site(at), what)
+        .help_if(help.map(str::to_owned))
+        .help_if(value.filter(|_| !is_drift).and_then(percentage))
 }
 
-/// Splits `what is wrong: what to do`.
+fn is_reversed_range(text: &str) -> bool {
+    let Ok(Some((from, to))) = split_range(text) else { return false };
+    let amount = |text| {
+        let size = || Size::parse(text).map(|size| size.0.into());
+        let span = Span::parse(text).map(|span| i128::from(span.0));
+        let signed = span.or_else(|_| Offset::parse(text).map(|offset| offset.0.into()));
+        signed.or_else(|_| Drift::parse(text).map(|drift| drift.0.into())).or_else(|_| size()).ok()
+    };
+    amount(from).zip(amount(to)).is_some_and(|(from, to)| from > to)
+}
+
+/// Splits `what is wrong: what to do`. This only affects the layout: any other message is shown whole.
 pub(crate) fn split_cure(message: &str) -> (&str, Option<&str>) {
     const CURES: [&str; 10] =
         ["write", "name", "remove", "raise", "lower", "use", "make", "exchange", "swap", "add a"];
@@ -176,30 +185,30 @@ fn cure(at: &Path, value: &Tree, expected: &str) -> Option<String> {
         _ if key == "`partition`" => {
             Some("write each group as a list: [[\"n1\", \"n2\"], [\"n3\"]]".into())
         }
-        _ if expected == "a boolean" && at.0.first() == Some(&Step::Key("expect".into())) => {
+        _ if is::<bool>(expected) && at.0.first() == Some(&Step::Key("expect".into())) => {
             Some(format!("write {} = true", key.trim_matches('`')))
         }
-        Data::Scalar(Value::Number(n)) if expected.contains("drift") => {
+        Data::Scalar(Value::Number(n)) if is::<Drift>(expected) || is::<Skew<Drift>>(expected) => {
             Some(format!("write parts per million, like \"{n}ppm\""))
         }
-        Data::Scalar(Value::Number(n)) if expected.contains("duration") => {
+        Data::Scalar(Value::Number(n)) if is_duration(expected) => {
             Some(format!("write a number and a unit, like \"{n}ms\" or \"{n}s\""))
         }
-        Data::Scalar(Value::Number(n)) if expected.contains("rate") => {
+        Data::Scalar(Value::Number(n)) if is::<Rate>(expected) => {
             Some(format!("write a number and a unit, like \"{n}/s\""))
         }
-        Data::Scalar(Value::Number(n)) if expected == "a string" => {
+        Data::Scalar(Value::Number(n)) if is::<String>(expected) => {
             Some(format!("put it in quotes: \"{n}\""))
         }
         Data::Scalar(Value::String(text)) => {
             let text = text.trim();
-            let number = text.parse::<f64>().is_ok() && !expected.contains("duration");
+            let number = text.parse::<f64>().is_ok() && !is_duration(expected);
             if number || matches!(text, "true" | "false") {
                 return Some(format!("write {text} without quotes"));
             }
             percentage(value)
         }
-        Data::Table(_) if expected == "a sequence" => {
+        Data::Table(_) if is::<Vec<String>>(expected) => {
             let key = key.trim_matches('`');
             Some(format!("write a list: `{key} = [ ... ]`, or `[[{key}]]` for a table in a list"))
         }

@@ -16,7 +16,7 @@ pub(crate) use disks::*;
 pub(crate) use files::*;
 pub(crate) use limits::*;
 pub(crate) use matrix::*;
-pub(crate) use misread::{expected_names, misread, missing_field, unknown_field, unknown_key};
+pub(crate) use misread::{misread, unknown_key};
 pub(crate) use names::*;
 pub(crate) use network::*;
 pub(crate) use trouble::*;

@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 
 use self::file::Property;
 pub use self::redact::Redactor;
+pub(crate) use self::redact::is_placeholder;
 use crate::files::{self, Origin};
 use crate::report::Finding;
 use crate::schema::alternatives;

@@ -9,9 +9,9 @@ use serde_json::Value;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use super::{FILES, KEYWORD, field, is_unmodelled, secret};
-use crate::matrix;
+use super::{FILES, KEYWORD, field, is_unmodelled, modelled, secret};
 use crate::schema::{alternatives, of_config};
+use crate::{matrix, suggest};
 
 const PLACEHOLDER: &str = "hidden-";
 
@@ -190,7 +190,7 @@ impl<'a> Redactor<'a> {
 
     fn placeholder(&mut self, value: &str) -> String {
         let value = value.trim_matches(['"', '\'', '\\', '\n']);
-        if value.strip_prefix(PLACEHOLDER).is_some_and(|number| number.parse::<u16>().is_ok()) {
+        if is_placeholder(value) {
             return value.to_owned();
         }
         let index = self.values.iter().position(|known| known == value).unwrap_or_else(|| {
@@ -220,6 +220,11 @@ impl<'a> Redactor<'a> {
             [] => false,
         }
     }
+}
+
+/// Whether a value stands for one that was redacted.
+pub(crate) fn is_placeholder(value: &str) -> bool {
+    value.strip_prefix(PLACEHOLDER).is_some_and(|number| number.parse::<u16>().is_ok())
 }
 
 /// Cuts off a secret that follows its name after a colon or a space instead of `=`.
@@ -263,10 +268,14 @@ fn is_hidden_in(root: &Value, schema: &Value, path: &[String]) -> bool {
     alternatives(root, schema).into_iter().any(|schema| {
         if schema[KEYWORD].is_string() {
             let is_modelled = |length: usize| field(&path[..length].join("."), schema).is_some();
+            let name = path.join(".");
+            // The error for a misspelled setting quotes its line.
+            let is_misspelled = || suggest::nearest(&name, modelled(schema)).is_some();
             // A modelled setting can have a table as its value.
             return key != FILES
                 && !is_modelled(path.len())
-                && (is_unmodelled(&path.join("."), schema) || !(1..path.len()).any(is_modelled));
+                && (is_unmodelled(&name, schema)
+                    || !((1..path.len()).any(is_modelled) || is_misspelled()));
         }
         let inner = schema["properties"].get(key).or(schema.get("additionalProperties"));
         inner.is_some_and(|inner| is_hidden_in(root, inner, rest))

@@ -12,6 +12,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Value, json};
 
 use super::{KeyLaw, Law, Part, Quantile};
+use crate::parse::{NameKind, Problem};
 use crate::random::Chance;
 use crate::time::{Span, SpanRange};
 
@@ -106,9 +107,19 @@ struct ZipfKeys {
     exponent: f64,
 }
 
-const LAWS: &str = "`constant`, `uniform`, `exponential`, `lognormal`, `normal`, `pareto`, `weibull`, \
-                    `mixture`, `empirical`, `samples`";
-const KEY_LAWS: &str = "`uniform`, `zipf`";
+const LAWS: &[&str] = &[
+    "constant",
+    "uniform",
+    "exponential",
+    "lognormal",
+    "normal",
+    "pareto",
+    "weibull",
+    "mixture",
+    "empirical",
+    "samples",
+];
+const KEY_LAWS: &[&str] = &["uniform", "zipf"];
 
 impl<'de> Deserialize<'de> for Law {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Law, D::Error> {
@@ -257,15 +268,18 @@ impl<'de> Visitor<'de> for KeyLawVisitor {
     }
 }
 
-fn only_key<'de, A: MapAccess<'de>>(map: &mut A, known: &str) -> Result<String, A::Error> {
+fn only_key<'de, A: MapAccess<'de>>(map: &mut A, known: &[&str]) -> Result<String, A::Error> {
     let name = map.next_key()?;
     name.ok_or_else(|| {
-        A::Error::custom(format_args!("missing distribution name: use one of {known}"))
+        A::Error::custom(format_args!(
+            "missing distribution name: use one of `{}`",
+            known.join("`, `")
+        ))
     })
 }
 
-fn unknown<E: Error>(name: &str, known: &str) -> E {
-    E::custom(format_args!("unknown distribution `{name}`, expected one of {known}"))
+fn unknown<E: Error>(name: &str, known: &[&str]) -> E {
+    E::custom(Problem::unknown(NameKind::Distribution, name, known))
 }
 
 fn no_more<'de, A: MapAccess<'de>>(map: &mut A, name: &str) -> Result<(), A::Error> {
