@@ -199,3 +199,21 @@ fn a_store_folder_selects_its_counter_model() {
     place.run(&["check", "store/g-counter"]).exits(0);
     place.run(&["check", "store/g-counter", "--model", "counter"]).exits(1);
 }
+
+#[test]
+fn explanations_use_the_names_of_the_file() {
+    for (operations, options) in [
+        ("write|:a; write|:b; read|nil|:a", ""),
+        ("write|:a; read|nil|:b", "--consistency sequential"),
+        ("write|:a; read|nil|:b", "--consistency session"),
+        ("put|:a; put|:b; take|nil|:b", "--model queue"),
+        ("add|:a; read|nil|[:b]", "--model set"),
+        ("acquire|nil; acquire|nil", "--model mutex"),
+        ("txn|[[:append :x :a]]; txn|[[:r :x nil]]|[[:r :x [:b]]]", "--model list-append"),
+    ] {
+        let text = check(table(operations), options).exits(1).out;
+        for internal in ["7000000000", "k0", "object 0", "by 0", "Some(", "None", ".000007s"] {
+            assert!(!text.contains(internal), "{internal}: {text}");
+        }
+    }
+}

@@ -3,6 +3,8 @@
 //! Each final read must equal the sum of the acknowledged adds and any subset of the indeterminate
 //! ones. Other reads may be stale.
 
+use std::cell::OnceCell;
+
 use rehearsal_check::model::{Counter, CounterOp, CounterReply};
 use rehearsal_check::{Explanation, Verdict};
 use rehearsal_core::history::Call;
@@ -28,11 +30,20 @@ impl Case<'_> {
         });
         self.ignore(earlier.count(), "reads that are not final and may be stale");
         let budget = self.question.budget.configurations;
-        Ok(self.each(collected, |history| {
+        // Whether the first object without a verdict had reads, and so ran out of budget.
+        let had_reads = OnceCell::new();
+        let finding = self.each(collected, |history| {
             let reads = history.calls.iter().filter(|call| finals.contains(&call.called));
             let reads: Vec<_> = reads.collect();
-            (check(&history.calls, &reads, budget), reads.len(), Vec::new())
-        }))
+            let verdict = check(&history.calls, &reads, budget);
+            if matches!(verdict, Verdict::Inconclusive(_)) {
+                had_reads.get_or_init(|| !reads.is_empty());
+            }
+            (verdict, reads.len(), Vec::new())
+        });
+        self.is_out_of_budget =
+            matches!(finding.verdict, Verdict::Inconclusive(_)) && had_reads.get() == Some(&true);
+        Ok(finding)
     }
 
     /// The invocation times of the final reads. `history.txt` omits the `:final?` flag.

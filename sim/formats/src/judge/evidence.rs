@@ -73,7 +73,7 @@ impl Case<'_> {
             let empty = if self.model.is_counter() { "0" } else { "the empty set" };
             self.hints.push(format!("reads of nil checked as {empty}: {}", self.empty_reads));
         }
-        let mut needs_budget = self.is_out_of_budget.get();
+        let mut needs_budget = self.is_out_of_budget;
         let budget = self.question.budget.configurations;
         let is_pass = finding.verdict == Verdict::Pass;
         if examined == 0 && (is_pass || needs_budget) {

@@ -19,7 +19,6 @@ mod transactions;
 pub use catalog::{Consistency, Dialect, MODELS, Model, ModelInfo};
 
 pub use rehearsal_check::transactions::Level;
-use std::cell::Cell;
 
 use rehearsal_check::{
     Bar, Budget, Engine, Explanation, Verdict, decided_by, linearizable_by, sequential_with_setup,
@@ -172,7 +171,7 @@ fn check(
         empty_reads: 0,
         is_write_only: false,
         setup_client: None,
-        is_out_of_budget: Cell::new(false),
+        is_out_of_budget: false,
     };
     case.names.has_options = matches!(model, Model::Register | Model::Mutex | Model::Lock);
     case.validate_options()?;
@@ -189,8 +188,7 @@ fn check(
         let bars = explanation.bars.iter();
         finding.moments =
             bars.clone().map(|bar| (moment(bar.called_ns), bar.ended_ns.map(moment))).collect();
-        let client = |client: u32| case.names.tell(&format!("client{client}"));
-        finding.clients = bars.map(|bar| client(bar.client)).collect();
+        finding.clients = bars.map(|bar| case.names.client_name(bar.client)).collect();
     }
     Ok(case.report(finding))
 }
@@ -215,8 +213,8 @@ struct Case<'a> {
     is_write_only: bool,
     /// The client that writes the initial value.
     setup_client: Option<u32>,
-    /// Set before the user's values, which may contain any word, are put into the verdict.
-    is_out_of_budget: Cell<bool>,
+    /// Whether the verdict is inconclusive because a search exhausted its budget.
+    is_out_of_budget: bool,
 }
 
 /// What an operation means in a model: what was called, on which object, and what came of it.
@@ -300,6 +298,8 @@ impl Case<'_> {
             }
             _ => linearizable_by::<M>(history, object, budget),
         };
+        // These searches have no other reason to give up.
+        self.is_out_of_budget = matches!(verdict, Verdict::Inconclusive(_));
         let verdict = match verdict {
             Verdict::Fail(mut explanation) => {
                 surround::<M>(&mut explanation, history, object);
@@ -325,8 +325,6 @@ impl Case<'_> {
 
     /// What was found, in the words of the file.
     fn finding<O, R>(&self, verdict: Verdict, history: &History<O, R>, objects: usize) -> Finding {
-        self.is_out_of_budget
-            .set(matches!(&verdict, Verdict::Inconclusive(why) if why.contains("budget")));
         let mut processes: Vec<u32> = history.calls.iter().map(|call| call.client).collect();
         processes.sort_unstable();
         processes.dedup();

@@ -1,11 +1,13 @@
-//! The numbers that models work with, and the words of the file that they stand for.
+//! Maps the values, keys, processes and times of a history file to the numbers that models use.
 //!
-//! Models know values, keys and clients as numbers, and moments as nanoseconds. A number of the
-//! file stands for itself; everything else gets a number that no file has. What a checker says is
-//! told with the words of the file again.
+//! An integer stands for itself, and anything else gets a number from a reserved range. A released
+//! [`Explanation`] can only carry text, so this module substitutes the file's names back into it. It
+//! relies on the notation of values (`client7`, `k7`, `object 7`, `Some(7)`, `1.000007s`), and not on
+//! the sentences around them.
 
 use std::borrow::Cow;
 
+use rehearsal_check::model::LockOp;
 use rehearsal_check::{Bar, Explanation, Verdict};
 use rehearsal_core::sorted::SortedMap;
 use rehearsal_core::time::SimTime;
@@ -17,6 +19,8 @@ use crate::{Clock, Moment, Process, Recorded, Value};
 const VALUES: u64 = 7_000_000_000_000_000_000;
 /// Numbers from here on stand for processes that are no numbers.
 const CLIENTS: u32 = 4_000_000_000;
+/// Precedes the number of a client.
+const CLIENT: &str = "client";
 /// How far apart events lie that have no times, in nanoseconds, and a remainder that no duration of
 /// a file has: so what a checker prints as a time is known again.
 const STEP: u64 = 1_000_000_000_000;
@@ -33,8 +37,10 @@ pub(super) struct Names {
     times: Vec<u64>,
     /// Every moment, by its time.
     moments: Vec<(u64, Moment)>,
-    /// What a checker prints and means nothing to people.
-    pub(super) unsaid: Vec<&'static str>,
+    /// Whether the file has no keys, so that explanations omit the key 0 of its only object.
+    pub(super) has_one_object: bool,
+    /// Whether a lock has no holders, so that explanations omit the holder 0.
+    pub(super) has_one_holder: bool,
     /// Whether states are options, which people call by their value.
     pub(super) has_options: bool,
 }
@@ -49,7 +55,8 @@ impl Names {
             processes: Vec::new(),
             times: Vec::new(),
             moments: Vec::new(),
-            unsaid: Vec::new(),
+            has_one_object: false,
+            has_one_holder: false,
             has_options: false,
         };
         let ends = recorded.operations.iter().filter_map(|operation| operation.ended);
@@ -110,6 +117,16 @@ impl Names {
         client
     }
 
+    /// The file's name for a client.
+    pub(super) fn client_name(&self, client: u32) -> String {
+        let process = client.checked_sub(CLIENTS).and_then(|at| self.processes.get(at as usize));
+        match process {
+            Some(Process::Name(name)) => shown(name),
+            Some(Process::Number(number)) => format!("{CLIENT}{number}"),
+            None => format!("{CLIENT}{client}"),
+        }
+    }
+
     /// When a moment was.
     pub(super) fn time(&self, moment: Moment) -> SimTime {
         SimTime(self.times.get(moment.event as usize).copied().unwrap_or(0))
@@ -156,8 +173,17 @@ impl Names {
     pub(super) fn tell(&self, text: &str) -> String {
         let mut told = String::with_capacity(text.len());
         let mut text = Cow::Borrowed(text);
-        for unsaid in &self.unsaid {
-            text = Cow::Owned(text.replace(unsaid, ""));
+        if self.has_one_object {
+            // An operation is formatted with its key first, as in `k0 read`.
+            text = Cow::Owned(
+                without_phrases(&without_phrases(&text, "k0"), "object 0").replace("k0 ", ""),
+            );
+        }
+        if self.has_one_holder {
+            for operation in [LockOp::Acquire(0), LockOp::Release(0)] {
+                let full = format!("{operation:?}");
+                text = Cow::Owned(text.replace(&full, full.split('(').next().unwrap_or(&full)));
+            }
         }
         if self.has_options {
             text = Cow::Owned(without_options(&text));
@@ -206,18 +232,30 @@ impl Names {
             });
             return;
         }
-        let client = u32::try_from(number).ok().and_then(|number| number.checked_sub(CLIENTS));
-        match client.and_then(|which| self.processes.get(which as usize)) {
-            Some(process) if told.ends_with("client") => {
-                told.truncate(told.len() - "client".len());
-                told.push_str(&match process {
-                    Process::Name(name) => shown(name),
-                    Process::Number(number) => format!("client{number}"),
-                });
+        match u32::try_from(number) {
+            Ok(client @ CLIENTS..) if told.ends_with(CLIENT) => {
+                told.truncate(told.len() - CLIENT.len());
+                told.push_str(&self.client_name(client));
             }
             _ => told.push_str(digits),
         }
     }
+}
+
+/// Removes each preposition that is followed by this name, together with the name.
+fn without_phrases(text: &str, name: &str) -> String {
+    const PREPOSITIONS: [&str; 8] = ["at", "for", "from", "in", "of", "on", "to", "under"];
+    let (mut result, mut rest) = (String::new(), text);
+    while let Some((before, after)) = rest.split_once(name) {
+        result += before;
+        rest = after;
+        let phrase = result.strip_suffix(' ').and_then(|start| start.rsplit_once(' '));
+        match phrase.filter(|_| !after.starts_with(char::is_alphanumeric)) {
+            Some((start, word)) if PREPOSITIONS.contains(&word) => result.truncate(start.len()),
+            _ => result += name,
+        }
+    }
+    result + rest
 }
 
 /// `Some(7)` as `7`, and `None` as `nothing`.
@@ -243,6 +281,17 @@ fn without_options(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_name_is_removed_only_where_the_sentence_stays_whole() {
+        for (text, expected) in [
+            ("before k0 was decided", "before k0 was decided"),
+            ("the read on k0 is stale", "the read is stale"),
+            ("no value in k0, but one in k01", "no value, but one in k01"),
+        ] {
+            assert_eq!(without_phrases(text, "k0"), expected);
+        }
+    }
 
     #[test]
     fn options_are_told_by_their_value() {

@@ -66,8 +66,7 @@ impl Case<'_> {
             self.notes.push(format!("violated guarantees: {}", broken.join(", ")));
         }
         if !has_keys {
-            // There is one register, and it has no name.
-            self.names.unsaid.extend([" on k0", " from k0", " to k0", " of k0", "k0 "]);
+            self.names.has_one_object = true;
         }
         let mut keys: Vec<u64> = history.calls.iter().map(|call| call.operation.key).collect();
         keys.sort_unstable();
@@ -181,7 +180,7 @@ impl Case<'_> {
         let collected = self.collect::<M>(first, meaning)?;
         if !collected.has_keys {
             // Judged like one of many: the checkers are compiled for each model once.
-            self.names.unsaid.extend([" on object 0", " on k0", "k0 "]);
+            self.names.has_one_object = true;
         }
         let history = in_order(collected.calls);
         Ok(self.objects::<Many<M>>(&history, |operation| operation.key))
@@ -393,9 +392,7 @@ impl Case<'_> {
     }
 
     pub(super) fn lock(&mut self) -> Result<Finding, ReadError> {
-        if self.model == Model::Mutex {
-            self.names.unsaid.push("(by 0)");
-        }
+        self.names.has_one_holder = self.model == Model::Mutex;
         self.keyed::<Lock>(None, Case::lock_meaning)
     }
 
