@@ -28,8 +28,8 @@ impl<'a> Slice<'a, '_> {
             // result, and the latest related one that had completed when it began.
             let terms = Terms::of(&bar.text);
             let others = self.of_kind(RowKind::Call).rev();
-            let mut others = others.filter(|row| operation(row) != operation(call));
-            let score = |row: &Row<'_>| terms.shared_values(&Terms::of(&operation(row))).len();
+            let mut others = others.filter(|row| row.payload() != call.payload());
+            let score = |row: &Row<'_>| terms.shared_values(&Terms::of(row.payload())).len();
             let related = first_best(&mut others, &score);
             let is_over =
                 |row: &Row<'_>| self.reply_to(row).is_some_and(|reply| reply.id < call.id);
@@ -54,14 +54,14 @@ impl<'a> Slice<'a, '_> {
     fn add_operation(&mut self, call: Row<'a>, reply: Row<'a>) {
         let response = self.cause(&reply).unwrap_or(reply);
         self.key_nodes.extend(response.peer);
-        let (nodes, operation) = (&self.record.nodes, operation(&call));
+        let (nodes, operation) = (&self.record.nodes, call.payload());
         let role = |node: Option<u32>| Some(&nodes.get(node? as usize)?.role);
         let is_request = |row: &Row<'_>| {
             row.kind == RowKind::Deliver
                 && role(row.peer) == role(call.node)
                 && role(row.node) != role(call.node)
         };
-        let is_own = |row: &Row<'_>| row.peer == call.node && row.text().contains(&operation);
+        let is_own = |row: &Row<'_>| row.peer == call.node && row.payload().contains(operation);
         let requests = self.between(call.id, response.cause.unwrap_or(reply.id)).filter(is_request);
         let own = requests.filter(|row| row.node == response.peer && is_own(row)).last();
         self.add_chain_until(reply, &|row| own.is_some() && is_request(row) && !is_own(row));
@@ -75,7 +75,7 @@ impl<'a> Slice<'a, '_> {
         let mut calls = self.of_kind(RowKind::Call).filter(|row| row.at_ns == bar.called_ns);
         first_best(&mut calls, &|row| {
             let is_client = self.record.node_name(row.node).ends_with(&client);
-            1 + usize::from(is_client) + terms.similarity(&Terms::of(&operation(row)))
+            1 + usize::from(is_client) + terms.similarity(&Terms::of(row.payload()))
         })
     }
 
@@ -83,9 +83,4 @@ impl<'a> Slice<'a, '_> {
         let id = call.call()?;
         self.of_kind(RowKind::Reply).find(|row| row.call() == Some(id))
     }
-}
-
-/// The text of a call without its number.
-fn operation(call: &Row<'_>) -> String {
-    call.text().split_once(": ").map_or("", |(_, operation)| operation).to_owned()
 }

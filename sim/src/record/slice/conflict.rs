@@ -17,7 +17,7 @@ impl<'a> Slice<'a, '_> {
         } else if let (true, Some(trigger)) = (events.is_empty(), trigger) {
             events = self.related_events(&trigger);
         }
-        let texts: Vec<_> = trigger.iter().chain(&events).map(Row::text).collect();
+        let texts: Vec<_> = trigger.iter().chain(&events).map(Row::payload).collect();
         let subject = Terms::of(&texts.join(" "));
         for event in events {
             self.add_chain(event);
@@ -29,13 +29,13 @@ impl<'a> Slice<'a, '_> {
     /// Substitutes for citations: the earlier events that are closest to the violating one. These are
     /// one of the same kind, and one of another kind on a node that the violation names.
     fn related_events(&self, trigger: &Row<'_>) -> Vec<Row<'a>> {
-        let (own, kind) = (Terms::of(&trigger.text()), event_kind(trigger));
-        let shared = |row: &Row<'_>| own.shared_values(&Terms::of(&row.text())).len();
+        let (own, kind) = (Terms::of_row(trigger), event_kind(trigger));
+        let shared = |row: &Row<'_>| own.shared_values(&Terms::of_row(row)).len();
         let all = own.shared_values(&own).len();
         let closest = |is_candidate: &dyn Fn(&Row<'_>) -> bool| {
             let events = || self.of_kind(RowKind::Note).filter(|row| is_candidate(row));
             let score = |row: &Row<'_>| {
-                let terms = Terms::of(&row.text());
+                let terms = Terms::of_row(row);
                 // The first value usually identifies the subject, such as a key or transaction.
                 let leads = all > 0 && own.values().next() == terms.values().next();
                 2 * (own.value_similarity(&terms) + usize::from(leads))
@@ -64,7 +64,7 @@ impl<'a> Slice<'a, '_> {
                 let mut own = own.filter(|row| row.node == Some(node) && kinds.contains(&row.kind));
                 let score = |row: &Row<'_>| {
                     let is_change = matches!(row.kind, RowKind::Note | RowKind::View);
-                    1 + usize::from(is_change) + subject.value_similarity(&Terms::of(&row.text()))
+                    1 + usize::from(is_change) + subject.value_similarity(&Terms::of_row(row))
                 };
                 if let Some(step) = first_best(&mut own, &score) {
                     self.add_chain(step);
@@ -84,7 +84,7 @@ impl<'a> Slice<'a, '_> {
                 instant.filter(|row| row.kind == RowKind::Note && row.cause == Some(step.id));
             found.extend(first_best(
                 &mut events.filter(|it| !self.rows.contains_key(&it.id)),
-                &|row| subject.shared_values(&Terms::of(&row.text())).len(),
+                &|row| subject.shared_values(&Terms::of_row(row)).len(),
             ));
         }
         self.add(found);

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use super::terms::{Terms, event_kind, is_value, tokens};
 use super::{Row, RowKind, Slice, first_best};
+use crate::record::Detail;
 
 /// Words are compared by this many letters, so that `voted` matches `Vote`.
 const STEM: usize = 4;
@@ -12,7 +13,12 @@ const STEM: usize = 4;
 impl<'a> Slice<'a, '_> {
     pub(super) fn legacy_violation_row(&self) -> Option<Row<'a>> {
         self.of_kind(RowKind::Violation).find(|row| {
-            row.at_ns == self.violation.at_ns && row.text().starts_with(&self.violation.property)
+            let name = &self.violation.property;
+            row.at_ns == self.violation.at_ns
+                && match row.detail() {
+                    Detail::Violation { property } => property == name,
+                    _ => row.payload().starts_with(name),
+                }
         })
     }
 

@@ -124,11 +124,11 @@ impl<'a> Slice<'a, '_> {
         if first.kind != RowKind::Deliver {
             return Some(first);
         }
-        let terms = Terms::of(&effect.text());
+        let terms = Terms::of_row(effect);
         let batch = self.between(first.id, sync.id);
         let messages = batch.filter(|row| row.kind == RowKind::Deliver && row.node == sync.node);
         first_best(&mut [first].into_iter().chain(messages), &|row| {
-            1 + usize::from(row.peer == effect.peer) + terms.similarity(&Terms::of(&row.text()))
+            1 + usize::from(row.peer == effect.peer) + terms.similarity(&Terms::of_row(row))
         })
     }
 

@@ -1,8 +1,11 @@
 //! Compares a protocol's events, messages and operations by the fields that they share.
+//!
+//! This is the fallback where the trace has no link or citation. It reads only what the protocol
+//! formatted, never the engine's wording of a row.
 
 use std::collections::BTreeSet;
 
-use super::Row;
+use super::{Row, RowKind};
 
 /// The names and values in a formatted event, message or operation, in order. A value is a token such
 /// as `7`, `k13` or `#b53a`.
@@ -18,12 +21,28 @@ pub(super) fn is_value(token: &str) -> bool {
 
 /// The name of an event's variant.
 pub(super) fn event_kind(event: &Row<'_>) -> String {
-    tokens(&event.text()).next().unwrap_or_default().to_owned()
+    tokens(event.payload()).next().unwrap_or_default().to_owned()
 }
 
 impl Terms {
     pub(super) fn of(text: &str) -> Terms {
         Terms(tokens(text).map(str::to_owned).collect())
+    }
+
+    /// The terms of a row's payload, or of its changed fields, and the ID of its call.
+    pub(super) fn of_row(row: &Row<'_>) -> Terms {
+        let mut terms = Vec::from_iter(row.call().map(|id| id.to_string()));
+        let mut add = |text: &str| terms.extend(tokens(text).map(str::to_owned));
+        if row.kind == RowKind::View {
+            for change in row.changes() {
+                [Some(change.field), change.from, change.to]
+                    .iter()
+                    .flatten()
+                    .for_each(|it| add(it));
+            }
+        }
+        add(row.payload());
+        Terms(terms)
     }
 
     pub(super) fn values(&self) -> impl Iterator<Item = &String> {
@@ -45,5 +64,27 @@ impl Terms {
     pub(super) fn similarity(&self, other: &Terms) -> usize {
         let shared = self.0.iter().filter(|term| other.0.contains(term));
         shared.count() + 2 * self.value_similarity(other)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::record::{Trace, TraceRow};
+
+    #[test]
+    fn the_wording_of_a_row_is_not_among_its_terms() {
+        for (kind, text, terms) in [
+            (RowKind::Call, "call 7: put(k1, 2) (waits for the processor)", "7 put k1 2"),
+            (RowKind::Reply, "call 7 returns ok", "7 ok"),
+            (RowKind::Timer, "timer Retry(3) fires", "Retry 3"),
+            (RowKind::Sync, "3 writes are durable", ""),
+        ] {
+            let (address, changes, text) = (String::new(), Vec::new(), text.to_owned());
+            let (node, peer, cause) = (None, None, None);
+            let row = TraceRow { id: 0, at_ns: 0, kind, node, peer, cause, address, text, changes };
+            let trace = Trace::from_iter([row]);
+            assert_eq!(Terms::of_row(&trace.row(0).unwrap()).0.join(" "), terms);
+        }
     }
 }
