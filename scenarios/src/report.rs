@@ -141,6 +141,12 @@ impl Report {
         Report { sources, findings }
     }
 
+    /// The names of the texts that were read. Those of files are paths. Not a stable API.
+    #[doc(hidden)]
+    pub fn source_names(&self) -> impl Iterator<Item = &str> {
+        self.sources.0.iter().map(|source| source.name.as_str())
+    }
+
     /// Returns whether the report has no diagnostics.
     pub fn is_empty(&self) -> bool {
         self.findings.is_empty()

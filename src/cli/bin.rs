@@ -50,6 +50,11 @@ pub(super) fn is_set() -> bool {
     lock(&PATH).is_some()
 }
 
+/// The path of the selected program.
+pub(super) fn path() -> Option<String> {
+    lock(&PATH).clone()
+}
+
 /// The option as part of a printed command.
 pub(super) fn option() -> Option<String> {
     lock(&PATH).as_ref().map(|path| options::option("--bin", path))

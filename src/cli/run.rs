@@ -90,7 +90,7 @@ pub(crate) fn main(catalog: &[Entry], args: &Args, before_run: BeforeRun) -> Res
     let drawn = exec::drawn(&loaded, seed)?;
     let (mut record, wall_ns) = simulate(args, &loaded, seed)?;
     let reproduce = args.scenario.reproduce(&record.head);
-    versions::warn_if_changed(shelf.folder(), &record.head, &reproduce);
+    versions::warn_if_changed(shelf.folder(), &loaded, &record.head, &reproduce);
     let results =
         results::put_run(&shelf, &record, drawn.as_ref(), Host::new(wall_ns, 1), &reproduce);
     if !args.json {

@@ -150,7 +150,12 @@ fn run(
         say::warn("this run is not repeatable, and may differ from others with the same seed");
     }
     let folder = Path::new("results").join(super::results::folder_name(&loaded.name));
-    super::versions::warn_if_changed(&folder, &record.head, &scenario.reproduce(&record.head));
+    super::versions::warn_if_changed(
+        &folder,
+        &loaded,
+        &record.head,
+        &scenario.reproduce(&record.head),
+    );
     Ok(record)
 }
 

@@ -1,11 +1,13 @@
 //! Explains differences from results that another version stored.
 
+use std::fs::Metadata;
 use std::path::{Path, PathBuf};
 
+use rehearsal_scenarios::Loaded;
 use rehearsal_sim::record::Head;
 
 use super::results::shown;
-use super::{say, stored};
+use super::{bin, say, stored};
 
 const OURS: &str = env!("CARGO_PKG_VERSION");
 /// One line for each bundled scenario whose digest was corrected: its name, then the reason.
@@ -37,9 +39,9 @@ fn numbers(version: &str) -> Vec<u64> {
 }
 
 /// Warns if `folder` has another version's run of the same command with another digest or verdict.
-/// Once this version has stored a run of that command, further differences come from edits to the
-/// scenario, and there is no warning.
-pub(super) fn warn_if_changed(folder: &Path, head: &Head, reproduce: &str) {
+/// There is no warning if an edit explains the difference: an input file is newer than that run, or
+/// this version has already stored a run of the command.
+pub(super) fn warn_if_changed(folder: &Path, loaded: &Loaded, head: &Head, reproduce: &str) {
     let prefix = format!("{}-", head.seed);
     let entries = folder.read_dir().into_iter().flatten().flatten();
     let runs = entries.filter(|entry| entry.file_name().to_string_lossy().starts_with(&prefix));
@@ -60,11 +62,21 @@ pub(super) fn warn_if_changed(folder: &Path, head: &Head, reproduce: &str) {
     };
     if let Some((run, old)) = find(false)
         && find(true).is_none()
+        && !was_edited_since(loaded, &run.join("run.json"))
         && let Some(note) = note(&old.version, &head.scenario)
     {
         let what = if old.digest == head.digest { "verdict" } else { "digest" };
         say::warn(&format!("this run's {what} differs from that of {}\n{note}", shown(run)));
     }
+}
+
+/// Whether the scenario, a file that it reads or the `--bin` program was modified after `file`. Stored
+/// runs have no fingerprint of their inputs to compare.
+fn was_edited_since(loaded: &Loaded, file: &Path) -> bool {
+    let modified = |path: &Path| path.metadata().ok().filter(Metadata::is_file)?.modified().ok();
+    let (stored, program) = (modified(file), bin::path());
+    let mut inputs = loaded.remarks.source_names().chain(program.as_deref());
+    inputs.any(|name| modified(Path::new(name)) > stored)
 }
 
 /// A `run` command without the program's name.

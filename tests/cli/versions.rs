@@ -67,6 +67,31 @@ fn a_rerun_that_differs_from_another_version_s_points_to_the_corrections() {
 }
 
 #[test]
+fn an_edited_scenario_is_not_blamed_on_the_version() {
+    for edited in [None, Some("mine.toml"), Some("ping.toml")] {
+        let place = Place::new();
+        place.write("mine.toml", "extends = 'ping.toml'");
+        let folder = store_other_run(&place, "run mine.toml", OLD);
+        let mut old = place.run_line("sweep mine.toml --seeds 0..2 --json --out sweeps").json();
+        (old["version"], old["digests"]) = (OLD.into(), json!(["0", "1"]));
+        place.write("old.json", old.to_string());
+        if let Some(name) = edited {
+            place.write(name, place.read(name) + "\n# An edit.\n");
+            // The clock of a file system can be too coarse to order these writes.
+            let stored = place.path(&format!("{folder}/run.json"));
+            let stored = std::fs::File::options().write(true).open(stored).unwrap();
+            stored.set_modified(std::time::SystemTime::UNIX_EPOCH).unwrap();
+        }
+        for line in
+            ["trace mine.toml", "run mine.toml", "sweep mine.toml --seeds 0..2 --against old.json"]
+        {
+            let said = place.run_line(line).exits(0);
+            assert_eq!(names_both_versions(&(said.err + &said.out)), edited.is_none(), "{line}");
+        }
+    }
+}
+
+#[test]
 fn a_baseline_of_another_version_is_named_only_if_it_differs() {
     let place = Place::new();
     let sweep = "sweep ping.toml --seeds 0..2";

@@ -4,6 +4,7 @@ use std::fmt::{self, Write as _};
 
 use rehearsal_experiments::sweep::{Median, Summary};
 use rehearsal_experiments::table::{Column, line};
+use rehearsal_scenarios::library;
 
 use super::table::{self, NUMBER};
 use crate::cli::print::{self, BOLD, DIM, GREEN, PLAIN, RED};
@@ -15,6 +16,11 @@ const NAMED: usize = 12;
 /// Points to the corrected results if the sweep differs from one that another version stored.
 pub(super) fn version_note(summary: &Summary) -> Option<String> {
     let against = summary.against.as_ref().filter(|old| old.version != summary.facts.version)?;
+    // An edit explains the difference. The text of a bundled scenario changes with the version.
+    if against.changed_scenario && library::ALL.iter().all(|one| one.name != summary.facts.scenario)
+    {
+        return None;
+    }
     let differs = against.behave_differently > 0
         || !(against.newly_failing.is_empty() && against.newly_passing.is_empty())
         || against.changed_inconclusive > 0
