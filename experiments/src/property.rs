@@ -249,17 +249,28 @@ pub(crate) enum Source<'a> {
 }
 
 impl Source<'_> {
+    const COMMAND: &'static str = "reproduce: cargo run -- run";
+    const FILE: &'static str = "FILE";
+    const TEXT_FOLLOWS: &'static str = "where FILE has this text";
+
+    /// Puts a path into the [instructions](Source::reproduce) for a text that has since been saved.
+    #[cfg(feature = "prop")]
+    pub(crate) fn name_file(message: &str, path: &str) -> String {
+        let [unnamed, named] = [Self::FILE, path].map(|file| format!("{} {file}", Self::COMMAND));
+        message.replacen(&unnamed, &named, 1).replacen(Self::TEXT_FOLLOWS, "which has this text", 1)
+    }
+
     /// The instructions to repeat a run, at a matrix point if there is one.
     pub(crate) fn reproduce(self, head: &Head, point: Option<u32>) -> String {
         let (file, text) = match self {
             Source::File(path) => (path_argument(path), String::new()),
             Source::Text(text) => {
-                ("FILE".to_owned(), format!("where FILE has this text:\n\n{}\n", text.trim_end()))
+                (Self::FILE.to_owned(), format!("{}:\n\n{}\n", Self::TEXT_FOLLOWS, text.trim_end()))
             }
         };
         let is_random = head.violations.iter().any(|one| one.kind == ViolationKind::Nondeterminism);
         let twice = if is_random { " --twice" } else { "" };
         let point = point.map(|number| format!(" --point {number}")).unwrap_or_default();
-        format!("\nreproduce: cargo run -- run {file} --seed {}{point}{twice}\n{text}", head.seed)
+        format!("\n{} {file} --seed {}{point}{twice}\n{text}", Self::COMMAND, head.seed)
     }
 }

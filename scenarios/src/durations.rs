@@ -4,6 +4,7 @@
 //! it in its name. Both see only the number.
 
 use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::metrics::{TIME_UNITS, time_unit};
 use rehearsal_sim::time::Span;
 use schemars::{JsonSchema, SchemaGenerator};
 use serde_json::{Value, json};
@@ -18,8 +19,6 @@ use crate::tree::{Data, Path, Tree};
 pub(crate) const KEYWORD: &str = "x-unit";
 /// Marks a setting that treats an invalid value as unset, so that it gets only a warning.
 const LENIENT: &str = "x-lenient";
-/// The units in the names of metrics.
-const METRIC_UNITS: [&str; 3] = ["ns", "us", "ms"];
 
 /// The duration that a value was meant to be; `None` if it does not look like one.
 fn written(text: &str) -> Option<Result<Span, String>> {
@@ -98,7 +97,7 @@ fn convert(
 #[doc(hidden)]
 pub fn metric_bound(metric: &str, text: &str) -> Option<Result<u64, String>> {
     let span = written(text)?;
-    Some(match metric.split('_').skip(1).find(|word| METRIC_UNITS.contains(word)) {
+    Some(match time_unit(metric) {
         Some(unit) => span.and_then(|span| count(span, unit, &Value::Null)),
         None => Err(format!("`{metric}` is not a duration, so its bounds have no unit")),
     })
@@ -135,7 +134,7 @@ pub(crate) fn widen_schema(root: &mut Value) {
     for side in ["min", "max"] {
         widen(&mut bounds["properties"][side], &pattern);
     }
-    let names = format!("_({})(_|$)", METRIC_UNITS.join("|"));
+    let names = format!("_({})(_|$)", TIME_UNITS.join("|"));
     root["properties"]["expect"]["items"]["properties"]["metric"]["patternProperties"] =
         json!({ names: bounds });
 }

@@ -19,6 +19,16 @@ pub fn is_span(metric: &str) -> bool {
     metric.strip_suffix("_max").unwrap_or(metric).ends_with("_ns")
 }
 
+/// The units of time that the name of a metric can have as one of its words.
+#[doc(hidden)]
+pub const TIME_UNITS: [&str; 3] = ["ns", "us", "ms"];
+
+/// The unit of a metric that is a duration, such as `ms` for `repair_ms_max`.
+#[doc(hidden)]
+pub fn time_unit(metric: &str) -> Option<&str> {
+    metric.split('_').skip(1).find(|word| TIME_UNITS.contains(word))
+}
+
 /// A histogram of spans in nanoseconds with three significant digits, up to 2^62 ns.
 ///
 /// Its counts are made at the first span: an empty one costs nothing.

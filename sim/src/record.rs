@@ -5,6 +5,7 @@
 
 mod evidence;
 mod load;
+mod measured;
 mod notation;
 mod slice;
 mod trace;
@@ -286,6 +287,16 @@ pub struct FaultBand {
     pub to_ns: Option<u64>,
     /// The names of the nodes concerned; empty for the whole network.
     pub nodes: Vec<String>,
+}
+
+impl FaultBand {
+    /// The node names in each group of a partition, which the label lists as `n1 n2 | n3`. Empty for
+    /// other faults.
+    #[doc(hidden)]
+    pub fn sides(&self) -> Vec<Vec<String>> {
+        let groups = self.label.split('|').filter(|_| self.kind == "partition");
+        groups.map(|group| group.split_whitespace().map(str::to_owned).collect()).collect()
+    }
 }
 
 /// One occurrence of a planned fault, with its resolved times and targets.

@@ -240,7 +240,7 @@ fn checks(head: &Head) -> (Vec<CheckRow<'_>>, String) {
     let mut rows: Vec<_> = head.expectation_checks().into_iter().zip(measured).collect();
     let mut unexercised = Vec::new();
     for check in head.property_checks() {
-        let names_it = |one: &Measured| one.expect.split(' ').next() == Some(&check.name);
+        let names_it = |one: &Measured| Measured::key_of(&one.expect) == check.name;
         match check.status {
             _ if head.expectations.iter().any(names_it) => {}
             CheckStatus::NotExercised => unexercised.push(check.name),
@@ -255,7 +255,6 @@ fn checks(head: &Head) -> (Vec<CheckRow<'_>>, String) {
 
 /// Combines the expectations that are inconclusive for the same reason into one row of their keys.
 fn merge_inconclusive(rows: Vec<CheckRow<'_>>) -> Vec<CheckRow<'_>> {
-    let key = |name: &str| name.split(" = ").next().unwrap_or_default().to_owned();
     let mut merged: Vec<CheckRow<'_>> = Vec::new();
     for (check, reason) in rows {
         let same = merged.iter_mut().find(|(other, other_reason)| {
@@ -264,7 +263,8 @@ fn merge_inconclusive(rows: Vec<CheckRow<'_>>) -> Vec<CheckRow<'_>> {
         });
         match same {
             Some((first, _)) => {
-                first.name = format!("{}, {}", key(&first.name), key(&check.name));
+                first.name =
+                    format!("{}, {}", Measured::key_of(&first.name), Measured::key_of(&check.name));
                 first.evidence = None;
             }
             None => merged.push((check, reason)),
@@ -290,8 +290,8 @@ fn check_lines(rows: &[CheckRow<'_>]) -> Vec<String> {
             _ if check.checked_as.is_some() => Some(format!("in place of {}", clean(&check.name))),
             (CheckStatus::ViolatedAsExpected, _) => Some("as expected".to_owned()),
             (CheckStatus::Inconclusive, reason) => reason,
-            (CheckStatus::Holds, _) if check.name.ends_with(" = true") => None,
-            (_, Some(at)) if at.starts_with("violated at ") => Some(at),
+            (CheckStatus::Holds, _) if Measured::required_property(&check.name).is_some() => None,
+            (_, Some(at)) if Measured::is_violation(&at) => Some(at),
             (_, found) => {
                 found.map(|text| format!("{DIM}measured{PLAIN} {}", shorten(&text, MEASURED)))
             }

@@ -110,3 +110,18 @@ fn a_script_matches_a_reworded_command_description() {
         place.run(&["script", "old.txt"]).exits(code);
     }
 }
+
+#[test]
+fn a_metric_is_reported_in_the_notation_of_its_bound() {
+    let place = Place::new();
+    let run = |bound: &str| {
+        let expect = format!("expect=[{{ metric.unavailable_ns = {{ max = {bound} }} }}]");
+        place.run(&["run", "ping.toml", "--no-trace", "--json", "--set", &expect]).exits(1).json()
+    };
+    let (number, duration) = (run("1000"), run("'1us'"));
+    let ns = number["metrics"]["unavailable_ns"].as_u64().unwrap();
+    assert_eq!(number["expectations"][0]["measured"], ns.to_string());
+    let span = rehearsal::sim::time::Span(ns).to_string();
+    assert_eq!(duration["expectations"][0]["measured"], span);
+    assert!(duration["violations"][0]["message"].as_str().unwrap().ends_with(&span));
+}

@@ -105,8 +105,7 @@ pub(super) fn keep(
     let name = path.display();
     match written {
         Ok(()) => {
-            let failure = failure.replacen("run FILE", &format!("run {name}"), 1);
-            let failure = failure.replacen("where FILE has this text", "which has this text", 1);
+            let failure = Source::name_file(failure, &name.to_string());
             format!("{failure}\nSaved as a regression case, which future runs replay first.")
         }
         Err(error) => format!("{failure}\nCould not save the regression case to {name}: {error}"),

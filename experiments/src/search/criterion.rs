@@ -1,5 +1,7 @@
 //! `--until "p99 < 100ms"`: what has to hold, as an expectation of the scenario language.
 
+use rehearsal_sim::metrics::time_unit;
+
 /// What is searched for.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Criterion {
@@ -64,7 +66,9 @@ pub fn criterion(text: &str) -> Result<Criterion, String> {
     let is_strict = !body[at + 1..].starts_with('=');
     if let Some(metric) = name.strip_prefix("metric.") {
         let end = if is_less { "max" } else { "min" };
-        let number = match rehearsal_scenarios::metric_bound(metric, &bound) {
+        let duration = rehearsal_scenarios::metric_bound(metric, &bound);
+        let unit = time_unit(metric).filter(|_| duration.is_some());
+        let number = match duration {
             Some(Ok(number)) => number.cast_signed(),
             Some(Err(cause)) => return Err(format!("the bound cannot be \"{bound}\": {cause}")),
             None => whole()?,
@@ -73,6 +77,11 @@ pub fn criterion(text: &str) -> Result<Criterion, String> {
             (false, _) => number,
             (true, true) => number.saturating_sub(1),
             (true, false) => number.saturating_add(1),
+        };
+        // A bound with a unit makes the measurements durations.
+        let number = match unit {
+            Some(unit) if number >= 0 => format!("\"{number}{unit}\""),
+            _ => number.to_string(),
         };
         let set = format!("expect=[{{ metric.{metric} = {{ {end} = {number} }}{during} }}]");
         return Ok(Criterion { text: text.to_owned(), set, is_denied: false });
@@ -129,7 +138,7 @@ mod tests {
             ("metric.retries < 10", "metric.retries = { max = 9 }", false),
             ("leaders < 2", "leaders_at_most = 1", false),
             ("leaders > 2", "leaders_at_most = 2", true),
-            ("metric.stall_ns < 2us", "metric.stall_ns = { max = 1999 }", false),
+            ("metric.stall_ns < 2us", "metric.stall_ns = { max = \"1999ns\" }", false),
             ("metric.retries >= 10", "metric.retries = { min = 10 }", false),
             ("linearizable", "linearizable = true", false),
             (

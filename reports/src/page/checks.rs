@@ -89,8 +89,7 @@ fn measured_cell(record: &Record, expectation: &Measured) -> Markup {
 
 /// What was measured; a metric of nanoseconds as the time it is.
 fn measurement(expectation: &Measured) -> String {
-    let name = expectation.expect.strip_prefix("metric.").and_then(|rest| rest.split(' ').next());
-    match (name, expectation.measured.parse()) {
+    match (Measured::bounded_metric(&expectation.expect), expectation.measured.parse()) {
         (Some(name), Ok(value)) => metric(name, value),
         _ => expectation.measured.clone(),
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use maud::{Markup, html};
 use rehearsal_sim::invariant::Evidence;
-use rehearsal_sim::record::{Head, Judgement, Warning};
+use rehearsal_sim::record::{Head, Judgement, Measured, Warning};
 
 use super::parts::{Headline, commands, scrollable};
 use crate::comparison::Failure;
@@ -75,8 +75,8 @@ impl Outcomes {
 
     /// Whether a property was exercised, and no run failed or violated it.
     pub(crate) fn held(&self, property: &str) -> bool {
-        let expectation = format!("{property} = true");
-        let is_about = |check: &str| check == property || check.starts_with(&expectation);
+        let is_about =
+            |check: &str| check == property || Measured::required_property(check) == Some(property);
         self.verdicts[1..] == [0, 0]
             && self.expected_violations().all(|violated| violated != property)
             && self.evidence.iter().any(|(check, (runs, _))| is_about(check) && *runs > 0)

@@ -10,11 +10,12 @@ use std::fmt;
 use rehearsal_core::sort::CompactSort;
 use serde::Serialize;
 
-use super::{Head, Judgement};
+use super::{Head, Judgement, Measured};
 use crate::invariant::Evidence;
 
 const PREFIX: &str = "evidence.";
-/// Follows the property's name in the warning about an expected violation.
+/// Follows the property's name in the warning about an expected violation. Stored sweeps have this
+/// text, so [`Warning::expected_violation`] must keep accepting it.
 const AS_EXPECTED: &str = " violated, as expected";
 
 pub(crate) type Metrics = BTreeMap<Cow<'static, str>, i64>;
@@ -63,11 +64,20 @@ pub struct Warning {
 }
 
 impl Warning {
+    pub(crate) const FAULTS_NOT_INJECTED: &str = "faults never injected";
+    const FAULTS_WITHOUT_TARGET: &str = "faults that hit no node";
+
     /// The property of a warning about an expected violation. Stored sweeps identify their warnings
     /// only by [`Warning::text`].
     #[doc(hidden)]
     pub fn expected_violation(text: &str) -> Option<&str> {
         text.strip_suffix(AS_EXPECTED)
+    }
+
+    /// Whether a warning counts faults that missed their trigger or their target.
+    #[doc(hidden)]
+    pub fn is_about_missed_faults(text: &str) -> bool {
+        [Warning::FAULTS_NOT_INJECTED, Warning::FAULTS_WITHOUT_TARGET].contains(&text)
     }
 }
 
@@ -243,7 +253,7 @@ impl Head {
         }
         self.stored("warning|").for_each(|(_, text, count)| add(text, count));
         if let Some(missed @ 1..) = self.metrics.get("faults_missed") {
-            add("faults that hit no node", missed.unsigned_abs());
+            add(Warning::FAULTS_WITHOUT_TARGET, missed.unsigned_abs());
         }
         all
     }
@@ -282,7 +292,7 @@ impl Head {
     }
 
     fn check(&self, name: &str, status: CheckStatus, evidence: Option<(&str, u64)>) -> Check {
-        let property = name.split(' ').next().filter(|_| status == CheckStatus::Holds);
+        let property = Some(Measured::key_of(name)).filter(|_| status == CheckStatus::Holds);
         let weaker = self.stored("checked_as|").find(|(of, ..)| Some(*of) == property);
         Check {
             name: name.to_owned(),

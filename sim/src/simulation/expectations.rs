@@ -11,10 +11,11 @@ use crate::assessment::{Assessment, JobStatus};
 use crate::catalog::WORLD_METRICS;
 use crate::check::Verdict;
 use crate::invariant::Evidence;
+use crate::metrics::time_unit;
 use crate::plan::{Expect, Expectation};
 use crate::protocol::NodeId;
 use crate::random::Chance;
-use crate::record::Violation;
+use crate::record::{Measured, Violation};
 use crate::time::{SimTime, Span};
 
 /// The properties that the engine checks at every event.
@@ -107,7 +108,8 @@ impl<'a> dyn Engine<'a> + '_ {
             Expect::Progress => return self.check_progress(results),
             Expect::LeadersAtMost(most) => return self.leaders_at_most(window, *most),
             Expect::Metric { name, min, max } => {
-                return self.metric(name, *min, *max, &results.assessment);
+                let as_duration = Measured::has_duration_bound(&expectation.text);
+                return self.metric(name, [*min, *max], as_duration, &results.assessment);
             }
             Expect::LatencyAtMost { one_in, bound } => {
                 self.latency_at_most(window, *one_in, *bound)
@@ -155,7 +157,7 @@ impl<'a> dyn Engine<'a> + '_ {
         };
         if let Some(violation) = results.violations.iter().find(|v| v.property == name) {
             evidence.count = evidence.count.max(1);
-            let at = format!("violated at {}", SimTime(violation.at_ns));
+            let at = Measured::violated_at(violation.at_ns);
             let measured = if name == LINEARIZABLE { &violation.message } else { &at };
             return Finding::new(measured, false, evidence);
         }
@@ -179,7 +181,7 @@ impl<'a> dyn Engine<'a> + '_ {
         let property = self.property(name, results);
         if let Some(violation) = results.violations.iter().find(|v| v.property == name) {
             let measured =
-                format!("violated at {}: {}", SimTime(violation.at_ns), violation.message);
+                format!("{}: {}", Measured::violated_at(violation.at_ns), violation.message);
             Finding::new(&measured, true, property.evidence)
         } else if self.checker().bugs().misses() {
             let reason = "not violated, and the planted bug was never reached";
@@ -208,7 +210,13 @@ impl<'a> dyn Engine<'a> + '_ {
         }
     }
 
-    fn metric(&self, name: &str, min: Option<i64>, max: Option<i64>, run: &Assessment) -> Finding {
+    fn metric(
+        &self,
+        name: &str,
+        [min, max]: [Option<i64>; 2],
+        as_duration: bool,
+        run: &Assessment,
+    ) -> Finding {
         let Some(value) = run.metrics.get(name).copied() else {
             let names: Vec<&str> = run.metrics.keys().map(AsRef::as_ref).collect();
             let reason = format!("no such metric; there are {}", names.join(", "));
@@ -222,7 +230,8 @@ impl<'a> dyn Engine<'a> + '_ {
             // A node can count while it boots, before any event.
             None => {
                 let evidence = Evidence::new(self.world().events.max(1), "events");
-                Finding::new(&value.to_string(), holds, evidence)
+                let span = as_duration.then(|| metric_duration(name, value, [min, max])).flatten();
+                Finding::new(&span.unwrap_or_else(|| value.to_string()), holds, evidence)
             }
         }
     }
@@ -433,6 +442,14 @@ impl<'a> dyn Engine<'a> + '_ {
 
 fn percentile(values: &mut [u64], one_in: u64) -> Option<Span> {
     nearest_place(values.len(), one_in).map(|place| Span(*values.select_nth_unstable(place).1))
+}
+
+/// Formats the value of a metric whose name has a unit of time.
+fn metric_duration(name: &str, value: i64, bounds: [Option<i64>; 2]) -> Option<String> {
+    let unit = Span::parse(&format!("1{}", time_unit(name)?)).ok()?;
+    let span = |count: i64| Some(Span(u64::try_from(count).ok()?.checked_mul(unit.0)?));
+    let nearest = bounds.into_iter().flatten().min_by_key(|bound| bound.abs_diff(value))?;
+    Some(beside(span(value)?, span(nearest)?))
 }
 
 /// Formats a duration, in nanoseconds if rounding would make it look equal to its bound.

@@ -8,7 +8,7 @@ use super::run::Judged;
 use crate::assessment::{Assessment, JobStatus};
 use crate::check::{Budget, Verdict};
 use crate::plan::{Expect, OnMiss, Watch};
-use crate::record::{EvidenceWriter, Judgement, Measured, Violation, ViolationKind};
+use crate::record::{EvidenceWriter, Judgement, Measured, Violation, ViolationKind, Warning};
 use crate::time::Span;
 
 /// The property that the linearizability checker decides.
@@ -179,7 +179,7 @@ impl<'a> dyn Engine<'a> + '_ {
             if all.all(|evidence| evidence.count == 0) {
                 run.warn("nothing was checked");
             }
-            run.warn_count("faults never injected", self.faults_not_injected());
+            run.warn_count(Warning::FAULTS_NOT_INJECTED, self.faults_not_injected());
         }
         let (figures, unchecked): (Vec<_>, Vec<_>) = run
             .key_figures

@@ -5,6 +5,7 @@ use std::path::Path;
 use rehearsal_experiments::explore::{Counterexample, Exploration, Guided};
 use rehearsal_scenarios::Loaded;
 use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::record::{Measured, Warning};
 use serde_json::json;
 
 use super::Args;
@@ -125,7 +126,7 @@ impl Output<'_> {
     fn checks(&self) -> String {
         let Exploration { evidence, skipped_expectations, .. } = self.result;
         let expectations = evidence.expectations.iter().filter(|(name, _)| {
-            !evidence.properties.contains_key(name.trim_end_matches(" = true"))
+            Measured::required_property(name).is_none_or(|it| !evidence.properties.contains_key(it))
         });
         let mut text = "\n".to_owned();
         for (name, total) in evidence.properties.iter().chain(expectations) {
@@ -143,9 +144,9 @@ impl Output<'_> {
             text += &format!("skipped       {}: depends on the fault schedule\n", clean(name));
         }
         // Generated faults often miss their trigger or target, which needs no warning.
-        for line in
-            evidence.warning_lines(self.result.runs).filter(|line| !line.starts_with("faults "))
-        {
+        let mut evidence = evidence.clone();
+        evidence.warnings.retain(|text, _| !Warning::is_about_missed_faults(text));
+        for line in evidence.warning_lines(self.result.runs) {
             text += &format!("warning       {}\n", clean(&line));
         }
         text + &match self.result.why_inconclusive() {
