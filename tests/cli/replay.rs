@@ -150,3 +150,28 @@ fn a_stream_job_shows_its_status_and_checkpoints() {
     let commands = "until n2 crashes\nstate coordinator1\nstate n1\n";
     assert_prints("streams/word-count-crash", commands, &expected);
 }
+
+#[test]
+fn the_page_gets_the_layer_of_each_fault_and_the_sides_of_a_partition() {
+    let place = Place::new();
+    let faults = [
+        ("partition = [['n1', 'n3'], ['n2']], for = '50ms'", "cluster"),
+        ("kill = 'n1', restart_after = '50ms'", "process"),
+        ("stop = 'n1', restart_after = '50ms'", "process"),
+        ("freeze = 'n1', for = '50ms'", "process"),
+        ("disk_stall = 'n1', for = '50ms'", "host"),
+        ("rolling_restart = { nodes = 'servers', down = '10ms' }", "cluster"),
+    ];
+    let tables =
+        (1..).zip(faults).map(|(at, (fault, _))| format!("{{ at = '{at}00ms', {fault} }}"));
+    let tables = tables.collect::<Vec<_>>().join(", ");
+    place.write("a.toml", format!("protocol = 'raft'\nduration = '1s'\nfault = [{tables}]"));
+    let text = place.run_line("run a.toml").out;
+    let page = place.read(crate::support::behind("report", &text));
+    let facts = page.split("class=\"run-facts\">").nth(1).unwrap().split('<').next().unwrap();
+    let facts: serde_json::Value = serde_json::from_str(facts).unwrap();
+    for (index, (fault, layer)) in faults.into_iter().enumerate() {
+        assert_eq!(facts["faults"][index]["layer"], layer, "{fault}");
+    }
+    assert_eq!(facts["faults"][0]["sides"], serde_json::json!([[0, 2], [1]]));
+}

@@ -7,7 +7,7 @@ import { reserve, type Bounds } from "./overlap";
 import { MOST_CAUSES, story, why } from "./story";
 import { Health, type Fault, type Standing, type Trace } from "./trace";
 import { Flag, Kind } from "./unpack";
-import { abbreviate } from "./labels";
+import { abbreviate, violatedProperty } from "./labels";
 import { epochClass, escape, instant, px, roundStep, shorten, shortName, width } from "./words";
 
 /** So many messages can be read: they tell more than their kind. */
@@ -112,13 +112,12 @@ function bands(trace: Trace, layout: Layout): string {
   for (const fault of weatherIn(trace, scene)) {
     const y1 = Math.max(top, layout.yOfTime(fault.from));
     const y2 = Math.min(bottom, layout.yOfTime(Math.min(fault.to ?? scene.to, scene.to)));
-    const sides = fault.label.split(" | ").map((side) => side.split(/[ ,]+/));
+    const { sides } = fault;
     for (const lane of layout.lanes) {
-      const name = trace.name(lane.node);
-      const side = sides.length > 1 ? sides.findIndex((names) => names.includes(name)) : fault.nodes.length === 0 || fault.nodes.includes(lane.node) ? 0 : -1;
+      const side = sides.length > 1 ? sides.findIndex((nodes) => nodes.includes(lane.node)) : fault.nodes.length === 0 || fault.nodes.includes(lane.node) ? 0 : -1;
       if (side < 0) continue;
       // What concerns the machine alone stands close to its lane; the sides of a partition touch.
-      const narrow = sides.length === 1 && fault.nodes.length > 0;
+      const narrow = sides.length < 2 && fault.nodes.length > 0;
       const x = lane.x - (narrow ? Math.min(scene.font, lane.room * 0.3) : (lane.room * 0.32) / 0.68);
       const wide = narrow ? 2 * (lane.x - x) : lane.room / 0.68;
       paths[side % 3] += `M${px(x)} ${px(y1)}h${px(wide)}v${px(Math.max(1.5, y2 - y1))}H${px(x)}z`;
@@ -134,7 +133,7 @@ function weather(trace: Trace, layout: Layout, taken: Bounds[]): string {
   const texts: string[] = [];
   let last = -Infinity;
   for (const fault of weatherIn(trace, scene)) {
-    const text = shorten(`${fault.kind} ${fault.label.replace(/ stands still$/, "")}`, (scene.width - layout.left) / (scene.font * 0.55));
+    const text = shorten(`${fault.kind} ${fault.label}`, (scene.width - layout.left) / (scene.font * 0.55));
     const y = Math.max(last + scene.font * 1.4, Math.max(top, layout.yOfTime(fault.from)) + scene.font * 1.2);
     if (said.has(text) || y > bottom - 4 || texts.length === MOST_WEATHER) continue;
     said.add(text);
@@ -145,15 +144,10 @@ function weather(trace: Trace, layout: Layout, taken: Bounds[]): string {
   return `<g class="weather">${texts.join("")}</g>`;
 }
 
-/** The faults that are drawn as bands; on a day with many only those of the network. */
+/** The faults that are drawn as bands; if there are many, without those of single hosts. */
 function weatherIn(trace: Trace, { from, to }: Scene): Fault[] {
-  const all = trace.facts.faults.filter((fault) => isWeather(fault) && fault.from < to && (fault.to ?? Infinity) > from);
-  return all.length < MOST_WEATHER ? all : all.filter((fault) => !/disk|clock|slow|write|damage/.test(fault.kind));
-}
-
-/** Faults that the lanes themselves do not show. */
-function isWeather(fault: Fault): boolean {
-  return !/crash|pause|restart|exit/.test(fault.kind);
+  const all = trace.facts.faults.filter((fault) => fault.layer !== "process" && fault.from < to && (fault.to ?? Infinity) > from);
+  return all.length < MOST_WEATHER ? all : all.filter((fault) => fault.layer === "cluster");
 }
 
 /** Round times with lines across the lanes; by order, the times of some steps. */
@@ -215,7 +209,7 @@ function clockTags(trace: Trace, layout: Layout, lane: Lane): string {
       const until = all[place + 1]?.from ?? Infinity;
       if (from >= scene.to || until <= scene.from) return "";
       const y = Math.max(top + 3, layout.yOfTime(from)) + scene.font;
-      const said = how.replace("stands still", "frozen") || "in sync";
+      const said = how || "in sync";
       const text = width(`◷ ${said}`, scene.font * 0.9) < lane.room / 0.68 - 14 ? `◷ ${said}` : "◷";
       return `<text class="clock" x="${px(lane.x + 12)}" y="${px(y)}" font-size="${px(scene.font * 0.9)}"><title>${escape(`The clock of ${trace.name(lane.node)}: ${said}`)}</title>${escape(text)}</text>`;
     })
@@ -410,7 +404,7 @@ function told(trace: Trace, layout: Layout): string {
   return events
     .map((event, i) => {
       const [y, at] = [places[i]!, layout.yOfTime(event.time)];
-      const text = abbreviate(event.kind === "violation" ? event.text.replace(/ is violated.*/, "") : event.text, (layout.left - x - 12) / (size * 0.53));
+      const text = abbreviate(event.kind === "violation" ? violatedProperty(trace, event.text) : event.text, (layout.left - x - 12) / (size * 0.53));
       return (
         `<g class="event ${event.kind}" data-row="${event.row}"><title>${escape(event.text)}</title>` +
         `<path class="lead" d="M${px(layout.left - 12)} ${px(y)}L${px(layout.left)} ${px(at)}"/>` +

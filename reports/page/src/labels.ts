@@ -1,5 +1,6 @@
 // Labels made from the texts of rows and fields.
 
+import type { Trace } from "./trace";
 import { shorten } from "./words";
 
 /** A message's text without its type, as a suffix for a sentence that already names the type. */
@@ -11,6 +12,12 @@ export function payload(text: string, type: string): string {
 /** A text without its leading `label: `. */
 export function withoutLabel(text: string): string {
   return text.replace(/^[^:]*: /, "");
+}
+
+/** The first violated property that a text names, or else the text. */
+export function violatedProperty({ facts }: Trace, text: string): string {
+  const properties = new Set([...facts.violations.map(({ property }) => property), ...facts.expected_violations]);
+  return text.split(/[\s:,]+/).find((word) => properties.has(word)) ?? text;
 }
 
 /** The label of a field in the state table. */

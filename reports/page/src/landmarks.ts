@@ -1,5 +1,6 @@
 // The events that the jump buttons visit.
 
+import { log } from "./shapes";
 import type { Mark, Trace } from "./trace";
 import { Kind, textOf } from "./unpack";
 
@@ -39,6 +40,38 @@ function declaredMarks({ c }: Trace): Map<string, Mark[]> {
   return found;
 }
 
+/** Every advance of the commit index of a log that a node shows. */
+function logCommits({ c }: Trace): Mark[] {
+  const marks: Mark[] = [];
+  const latest = new Map<number, number>();
+  const otherPatterns = new Set([-1]);
+  for (let change = 0; change < c.changes; change++) {
+    const [row, pattern] = [c.changeRow[change], c.changePattern[change]];
+    const committed = otherPatterns.has(pattern) ? undefined : log(textOf(c, pattern, c.changeFrom[change]))?.committed;
+    if (committed === undefined) {
+      otherPatterns.add(pattern);
+      continue;
+    }
+    const field = c.node[row] * c.fields.length + c.changeField[change];
+    if (committed > (latest.get(field) ?? Infinity) && c.kind[c.cause[row]] !== Kind.Boot) {
+      marks.push({ row, time: c.time[row], text: `commit ${committed}` });
+    }
+    latest.set(field, committed);
+  }
+  return marks;
+}
+
+/** The fallback for a protocol that shows no log: its events with a type such as `Committed`. */
+function commitEvents(trace: Trace): Mark[] {
+  const { c } = trace;
+  const isCommit = c.patterns.map((pattern) => /^\w*(commit|chosen|decided)/i.test(pattern));
+  const marks: Mark[] = [];
+  for (let row = 0; row < c.rows; row++) {
+    if (c.kind[row] === Kind.Note && isCommit[c.pattern[row]]) marks.push({ row, time: c.time[row], text: trace.text(row) });
+  }
+  return marks;
+}
+
 const cache = new WeakMap<Trace, Landmark[]>();
 
 /** The landmarks that occur in a run. */
@@ -47,7 +80,8 @@ export function landmarks(trace: Trace): Landmark[] {
   if (cached) return cached;
   // Without epochs, a leader is fixed by the configuration.
   const elections = trace.hasEpochs ? trace.elections : [];
-  const all = new Map([["fault", trace.faults], ["election", elections], ["commit", trace.commits], ...declaredMarks(trace)]);
+  const commits = trace.has(log) ? logCommits(trace) : commitEvents(trace);
+  const all = new Map([["fault", trace.faults], ["election", elections], ["commit", commits], ...declaredMarks(trace)]);
   const taken = new Set(RESERVED_KEYS);
   const found: Landmark[] = [];
   for (const [name, marks] of all) {

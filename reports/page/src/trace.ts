@@ -17,6 +17,7 @@ export interface Facts {
   /** Time, node, health (0 up, 1 down, 2 paused), place in `ranks`, epoch. */
   standings: [number, number, number, number, number][];
   violations: Violation[];
+  expected_violations: string[];
   window: string;
   /** The row to begin with, where it is not left to the page. */
   opens: number | null;
@@ -25,9 +26,14 @@ export interface Facts {
 /** How a rank is drawn, by what it means. */
 export type Form = "thick" | "hatched" | "thin" | "plain" | "dotted" | "hollow";
 
+/** `reports/src/replay/faults.rs` writes it. The kind and the label are only displayed. */
 export interface Fault {
   kind: string;
   label: string;
+  /** Lanes show the faults of processes. The others are bands. */
+  layer: "process" | "host" | "cluster";
+  /** The groups of a partition; empty for other faults. */
+  sides: number[][];
   from: number;
   to: number | null;
   nodes: number[];
@@ -110,7 +116,6 @@ export class Trace {
   readonly longest: number;
   /** Copies in the order in which they left, or arrived where they did not. */
   readonly elections: Mark[] = [];
-  readonly commits: Mark[] = [];
   readonly faults: Mark[] = [];
   readonly violations: Mark[] = [];
   /** Changes of each field of each node, by their places among all changes. */
@@ -143,7 +148,6 @@ export class Trace {
           this.matters(cause);
           break;
         case Kind.Note:
-          if (/commit|chosen|decided/i.test(c.patterns[c.pattern[row]!]!)) this.commits.push(this.mark(row));
           this.matters(cause);
           break;
         case Kind.Reply:

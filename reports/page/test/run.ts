@@ -83,7 +83,7 @@ export class Run {
     const nodes = names.map((name) => ({ name, role: name.replace(/\d+$/, "") }));
     this.facts = {
       title, scenario: "a/run", seed: 1, digest: "0123456789abcdef", end_ns: 0, nodes,
-      faults: [], ranks: [], standings: [], violations: [], window: "", opens: null,
+      faults: [], ranks: [], standings: [], violations: [], expected_violations: [], window: "", opens: null,
     };
   }
 

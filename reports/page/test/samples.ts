@@ -27,7 +27,7 @@ export function leaderCrash(title = "The leader crashes"): Run {
   run.say(Kind.Fault, 10_000, N1, "crashes");
   run.flag(Flag.Outage);
   run.stand(10_000, N1, 1, "", 0);
-  run.facts.faults.push({ kind: "crash", label: "n1", from: 1e7, to: null, nodes: [N1] });
+  run.facts.faults.push({ kind: "crash", label: "n1", layer: "process", sides: [], from: 1e7, to: null, nodes: [N1] });
   run.drop(10_200, first, "the receiver is down");
   run.flag(Flag.ReceiverDown);
   const timer = run.say(Kind.Timer, 15_000, N2, "timer Election fires");

@@ -8,11 +8,12 @@ import { controls } from "../src/controls";
 import { state } from "../src/detail";
 import { diagram } from "../src/diagram";
 import { syncedFields } from "../src/durable";
+import { violatedProperty } from "../src/labels";
 import { help, landmarks } from "../src/landmarks";
 import { layOut, type Scene } from "../src/layout";
 import { story } from "../src/story";
 import { summary } from "../src/summary";
-import { Health, type Trace } from "../src/trace";
+import { Health, type Fault, type Trace } from "../src/trace";
 import { Flag, Kind } from "../src/unpack";
 import { Run } from "./run";
 import { leaderCrash, scene } from "./samples";
@@ -29,12 +30,25 @@ function crash(run: Run, time: number, node: number, flags = 0): Run {
   return run;
 }
 
+function commits(run: Run): number[] {
+  return landmarks(run.trace()).find(({ name }) => name === "commit")?.marks.map(({ row }) => row) ?? [];
+}
+
+function bands(layer: Fault["layer"], sides: number[][]): string[] {
+  const run = leaderCrash();
+  run.facts.faults.push({ kind: "restart", label: "a | b | c", layer, sides, from: 0, to: null, nodes: [0, 1] });
+  const [trace, end] = atEnd(run);
+  return diagram(trace, layOut(trace, end)).match(/band-\d/g) ?? [];
+}
+
 function tableRows(run: Run): string[] {
   return summary(...atEnd(run)).split("</tr>").slice(0, -1).map((row) => row.split(/<[^>]*>/).filter(Boolean).join("|"));
 }
 
 test("only landmarks that occur have a button and a key", () => {
-  assert.deepEqual(landmarks(leaderCrash().trace()).map(({ key, name }) => `${key} ${name}`), ["F fault", "E election", "C commit"]);
+  const committed = leaderCrash();
+  committed.view(20_000, 0, { log: "1..4, 4 committed" });
+  assert.deepEqual(landmarks(committed.trace()).map(({ key, name }) => `${key} ${name}`), ["F fault", "E election", "C commit"]);
   const run = new Run(["n1"]);
   run.view(0, 0, { "landmark::checkpoint": "0" });
   run.stand(1, 0, Health.Up, "leader", 0);
@@ -148,4 +162,25 @@ test("the class of a fault depends on its flags, and not on its text", () => {
     run.flag(flags);
   }
   assert.deepEqual(story(run.trace(), 0, 1e9, 9).map(({ kind }) => kind), ["harm", "heals", "strain"]);
+});
+
+test("commits are the advances of a log's commit index, or else events of such a type", () => {
+  const run = new Run(["n1"]);
+  run.say(Kind.Note, 0, 0, "Polled committed=3");
+  const decided = run.say(Kind.Note, 1, 0, "Decided(7, Abort)");
+  assert.deepEqual(commits(run), [decided]);
+  const rows = ["1..3, 2 committed", "1..4, 2 committed", "1..4, 4 committed"].map((log) => run.view(run.rows, 0, { log }));
+  assert.deepEqual(commits(run), [rows[2]]);
+});
+
+test("a band depends on the layer and the sides of its fault, and not on its text", () => {
+  assert.deepEqual(bands("process", []), []);
+  assert.deepEqual(bands("cluster", []), ["band-0"]);
+  assert.deepEqual(bands("cluster", [[0], [1]]), ["band-0", "band-1"]);
+});
+
+test("a violation is labelled with its property in any wording", () => {
+  const run = new Run(["n1"]);
+  run.facts.expected_violations.push("one_leader");
+  assert.equal(violatedProperty(run.trace(), "violation of one_leader: two lead"), "one_leader");
 });

@@ -95,7 +95,7 @@ test("nothing from a scenario becomes markup", () => {
   const evil = '<script>alert("1")</script>';
   const run = leaderCrash(evil);
   run.facts.nodes.forEach((node) => (node.name = evil));
-  run.facts.faults.push({ kind: evil, label: `${evil} | ${evil}`, from: 0, to: null, nodes: [] });
+  run.facts.faults.push({ kind: evil, label: `${evil} | ${evil}`, layer: "cluster", sides: [[0], [1]], from: 0, to: null, nodes: [0, 1] });
   run.facts.ranks.forEach((rank) => (rank.name = evil));
   run.say(10, 20_000, N2, `${evil} committed`);
   run.send(20_000, N2, CLIENT, evil, evil);

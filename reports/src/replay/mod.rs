@@ -7,6 +7,7 @@
 mod bytes;
 mod columns;
 mod details;
+mod faults;
 mod names;
 mod pair;
 mod upgrade;
@@ -17,6 +18,7 @@ pub use pair::{Side, side_by_side};
 use rehearsal_sim::record::{Health, Record, ViolationKind};
 use serde::{Deserialize, Serialize};
 
+use self::faults::Fault;
 use crate::plot::standings::Ranks;
 
 /// The script, as esbuild makes it of `reports/page/src/`.
@@ -82,6 +84,8 @@ struct Facts<'a> {
     /// Time, node, health, place in `ranks`, epoch.
     standings: Vec<(u64, u32, u8, usize, u64)>,
     violations: Vec<Violated<'a>>,
+    /// The properties that were violated as the scenario expects.
+    expected_violations: Vec<&'a str>,
     /// Which rows were kept, where the trace is not whole.
     window: &'a str,
     /// The place of the row to begin with, where it is not left to the page.
@@ -102,15 +106,6 @@ struct Node<'a> {
 }
 
 #[derive(Serialize)]
-struct Fault<'a> {
-    kind: &'a str,
-    label: &'a str,
-    from: u64,
-    to: Option<u64>,
-    nodes: Vec<usize>,
-}
-
-#[derive(Serialize)]
 struct Violated<'a> {
     property: &'a str,
     message: &'a str,
@@ -123,10 +118,6 @@ struct Violated<'a> {
 impl Facts<'_> {
     fn of(record: &Record, opens: Option<usize>) -> Facts<'_> {
         let head = &record.head;
-        let places = |names: &[String]| {
-            let place = |name: &String| record.nodes.iter().position(|node| node.name == *name);
-            names.iter().filter_map(place).collect()
-        };
         let (mut ranks, mut forms) = (Vec::<Rank<'_>>::new(), Ranks::default());
         let mut rank_of = |name| {
             ranks.iter().position(|known| known.name == name).unwrap_or_else(|| {
@@ -143,7 +134,6 @@ impl Facts<'_> {
             (change.at_ns, change.node, health, rank_of(change.rank.as_str()), change.epoch)
         });
         let standings = standings.collect();
-        let fault = |band: &'_ rehearsal_sim::record::FaultBand| places(&band.nodes);
         Facts {
             title: &head.title,
             scenario: &head.scenario,
@@ -153,15 +143,7 @@ impl Facts<'_> {
             nodes: (record.nodes.iter())
                 .map(|node| Node { name: &node.name, role: &node.role })
                 .collect(),
-            faults: (record.faults.iter())
-                .map(|band| Fault {
-                    kind: &band.kind,
-                    label: &band.label,
-                    from: band.from_ns,
-                    to: band.to_ns,
-                    nodes: fault(band),
-                })
-                .collect(),
+            faults: record.faults.iter().map(|band| Fault::of(record, band)).collect(),
             ranks,
             standings,
             violations: (head.violations.iter())
@@ -173,9 +155,10 @@ impl Facts<'_> {
                         violation.kind,
                         ViolationKind::Expectation | ViolationKind::Nondeterminism
                     ),
-                    nodes: places(&violation.nodes),
+                    nodes: places(record, &violation.nodes),
                 })
                 .collect(),
+            expected_violations: head.expected_violations().collect(),
             window: &record.trace.window,
             opens,
         }
@@ -186,6 +169,12 @@ impl Facts<'_> {
         let json = serde_json::to_string(self).expect("facts are plain data");
         json.replace('&', "\\u0026").replace('<', "\\u003c").replace('>', "\\u003e")
     }
+}
+
+/// The indices of the nodes with these names.
+fn places(record: &Record, names: &[String]) -> Vec<usize> {
+    let place = |name: &String| record.nodes.iter().position(|node| node.name == *name);
+    names.iter().filter_map(place).collect()
 }
 
 /// The section of the replay; nothing where there is none.

@@ -1,0 +1,52 @@
+//! How the replay draws each fault, so that the page never interprets a kind or a label.
+
+use rehearsal_sim::record::{FaultBand, Record};
+use serde::Serialize;
+
+use super::places;
+
+/// `reports/page/src/trace.ts` has the same fields.
+#[derive(Serialize)]
+pub(super) struct Fault<'a> {
+    kind: &'a str,
+    label: &'a str,
+    layer: Layer,
+    from: u64,
+    to: Option<u64>,
+    nodes: Vec<usize>,
+    /// The groups of a partition; empty for other faults.
+    sides: Vec<Vec<usize>>,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "snake_case")]
+enum Layer {
+    /// The node's lane shows it as downtime or a pause, so it needs no band.
+    Process,
+    /// A band that is left out of a crowded diagram.
+    Host,
+    /// A band.
+    Cluster,
+}
+
+impl<'a> Fault<'a> {
+    pub(super) fn of(record: &Record, band: &'a FaultBand) -> Fault<'a> {
+        let layer = match band.kind.as_str() {
+            "crash" | "crash-loop" | "kill" | "stop" | "pause" | "freeze" => Layer::Process,
+            "clock-drift" | "clock-freeze" | "clock-offset" | "cold-start" | "disk-full"
+            | "disk-slow" | "disk-stall" | "power-off" | "read-error" | "slow" | "write-error" => {
+                Layer::Host
+            }
+            _ => Layer::Cluster,
+        };
+        Fault {
+            kind: &band.kind,
+            label: &band.label,
+            layer,
+            from: band.from_ns,
+            to: band.to_ns,
+            nodes: places(record, &band.nodes),
+            sides: band.sides().iter().map(|names| places(record, names)).collect(),
+        }
+    }
+}
