@@ -298,9 +298,7 @@ impl Matrix {
                 if finding.severity() != Severity::Error || finding.site() != Some(site) {
                     return true;
                 }
-                let message = finding.message();
-                let is_syntax = message.starts_with("invalid") || message.starts_with("expected");
-                let unreadable = value.as_str().filter(|text| is_syntax && message.contains(text));
+                let unreadable = value.as_str().filter(|_| finding.is_unreadable());
                 if let Some(example) = unreadable.and_then(range::with_step) {
                     *finding = Finding::error(site.clone(), "this range needs a step")
                         .help(format!("write START..END:STEP, like {example}"));

@@ -38,6 +38,8 @@ struct Body {
     label: String,
     also: Vec<(Site, String)>,
     help: Vec<String>,
+    /// Whether the value could not be parsed as its type.
+    is_unreadable: bool,
 }
 
 /// A source location, for programs that render diagnostics themselves.
@@ -54,9 +56,19 @@ pub struct Place {
 }
 
 impl Finding {
+    /// Marks an error about a value that could not be parsed as its type.
+    pub(crate) fn unreadable(mut self) -> Finding {
+        self.0.is_unreadable = true;
+        self
+    }
+
+    pub(crate) fn is_unreadable(&self) -> bool {
+        self.0.is_unreadable
+    }
+
     fn new(severity: Severity, site: Option<Site>, message: String) -> Finding {
         let (label, also, help) = (String::new(), Vec::new(), Vec::new());
-        Finding(Box::new(Body { severity, message, site, label, also, help }))
+        Finding(Box::new(Body { severity, message, site, label, also, help, is_unreadable: false }))
     }
 
     pub(crate) fn error(site: Site, message: impl Into<String>) -> Finding {

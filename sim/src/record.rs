@@ -290,11 +290,13 @@ pub struct FaultBand {
 }
 
 impl FaultBand {
+    pub(crate) const BETWEEN_SIDES: &str = " | ";
+
     /// The node names in each group of a partition, which the label lists as `n1 n2 | n3`. Empty for
     /// other faults.
     #[doc(hidden)]
     pub fn sides(&self) -> Vec<Vec<String>> {
-        let groups = self.label.split('|').filter(|_| self.kind == "partition");
+        let groups = self.label.split(Self::BETWEEN_SIDES).filter(|_| self.kind == "partition");
         groups.map(|group| group.split_whitespace().map(str::to_owned).collect()).collect()
     }
 }

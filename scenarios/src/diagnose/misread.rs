@@ -32,8 +32,8 @@ pub(crate) fn misread(tree: &Tree, at: &Path, message: &str, known: &[&str]) -> 
             unknown_key(tree, &table, name, &candidates)
         }
         Problem::MissingKey(key) => missing_key(tree, at, key),
-        Problem::Mismatch { expected, .. } => wrong_value(tree, at, expected),
-        _ => sentence(tree, at, message),
+        Problem::Mismatch { expected, .. } => wrong_value(tree, at, expected).unreadable(),
+        _ => sentence(tree, at, message).unreadable(),
     }
 }
 
@@ -100,7 +100,7 @@ fn unknown_word(tree: &Tree, at: &Path, word: &str, candidates: &[&str]) -> Find
         .help(format!("valid values: {}", suggest::list(candidates.iter().copied())))
 }
 
-fn wrong_value(tree: &Tree, at: &Path, expected: &str) -> Finding {
+pub(crate) fn wrong_value(tree: &Tree, at: &Path, expected: &str) -> Finding {
     let Some(value) = tree.at(at) else {
         return Finding::error(tree.site(at), format!("expected {}", plain_words(expected)));
     };

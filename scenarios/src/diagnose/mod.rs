@@ -16,7 +16,7 @@ pub(crate) use disks::*;
 pub(crate) use files::*;
 pub(crate) use limits::*;
 pub(crate) use matrix::*;
-pub(crate) use misread::{misread, unknown_key};
+pub(crate) use misread::{misread, unknown_key, wrong_value};
 pub(crate) use names::*;
 pub(crate) use network::*;
 pub(crate) use trouble::*;

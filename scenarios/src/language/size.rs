@@ -5,6 +5,7 @@ use std::fmt;
 
 use rehearsal_core::quantity;
 use rehearsal_sim::law::Law;
+use rehearsal_sim::parse::{NameKind, Problem};
 use rehearsal_sim::plan::SizeLaw;
 use rehearsal_sim::time::Span;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
@@ -101,7 +102,7 @@ impl SizeRange {
     }
 }
 
-const LAWS: &str = "`lognormal`, `pareto`, `exponential`";
+const LAWS: [&str; 3] = ["lognormal", "pareto", "exponential"];
 
 impl<'de> Deserialize<'de> for SizeRange {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<SizeRange, D::Error> {
@@ -130,13 +131,13 @@ impl<'de> Deserialize<'de> for SizeRange {
                         Law::Exponential { mean: bytes(mean) }
                     }
                     Some(name) => {
-                        let message =
-                            format!("unknown distribution `{name}`, expected one of {LAWS}");
-                        return Err(A::Error::custom(message));
+                        let problem = Problem::unknown(NameKind::Distribution, name, &LAWS);
+                        return Err(A::Error::custom(problem));
                     }
                     None => {
                         return Err(A::Error::custom(format!(
-                            "missing distribution name: use one of {LAWS}"
+                            "missing distribution name: use one of `{}`",
+                            LAWS.join("`, `")
                         )));
                     }
                 };

@@ -276,12 +276,7 @@ fn count(desk: &mut Desk<'_>, at: usize, role: &RoleInfo) -> Option<u64> {
     let path = Path::of("cluster").key(role.plural);
     let Some(tree) = desk.tree.at(&path) else { return Some(u64::from(role.default_count)) };
     let Data::Scalar(Value::Number(number)) = &tree.data else {
-        desk.say(diagnose::misread(
-            desk.tree,
-            &path,
-            "invalid type: this, expected a number of nodes",
-            &[],
-        ));
+        desk.say(diagnose::wrong_value(desk.tree, &path, "a number of nodes"));
         return None;
     };
     match number.as_u64() {

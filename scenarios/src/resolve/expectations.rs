@@ -198,9 +198,7 @@ fn demanded(desk: &mut Desk<'_>, path: &Path) -> bool {
             false
         }
         _ => {
-            let finding =
-                diagnose::misread(desk.tree, path, "invalid type: this, expected a boolean", &[]);
-            desk.say(finding);
+            desk.say(diagnose::wrong_value(desk.tree, path, "a boolean"));
             false
         }
     }

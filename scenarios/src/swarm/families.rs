@@ -95,8 +95,9 @@ const fn family(name: &'static str, number: u32, draw: Draw, sentence: &'static 
     Family { name, number, in_envelope: true, draw, sentence }
 }
 
-const fn opt_in(family: Family) -> Family {
-    Family { in_envelope: false, ..family }
+const fn opt_in(mut family: Family) -> Family {
+    family.in_envelope = false;
+    family
 }
 
 /// All of them; a new one takes the next number.

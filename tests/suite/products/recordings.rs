@@ -51,7 +51,8 @@ fn the_simulation_agrees_and_each_page_has_the_current_figures() {
     let output: Value = serde_json::from_str(&output).unwrap();
     let recordings = output["recordings"].as_array().unwrap();
     assert_eq!(recordings.len(), library::RECORDINGS.len());
-    for (protocol, page) in [("kafka", "kafka"), ("dataflow", "streams"), ("pipeline", "pipeline")] {
+    for (protocol, page) in [("kafka", "kafka"), ("dataflow", "streams"), ("pipeline", "pipeline")]
+    {
         let mut table =
             "| Behaviour | Metric | Real | Ours | Version |\n|---|---|--:|--:|---|\n".to_owned();
         let mut reasons = String::new();

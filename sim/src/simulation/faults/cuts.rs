@@ -5,7 +5,7 @@ use rehearsal_core::sort::CompactSort;
 use super::Struck;
 use crate::plan::Target;
 use crate::protocol::NodeId;
-use crate::record::FaultType;
+use crate::record::{FaultBand, FaultType};
 use crate::simulation::engine::Engine;
 use crate::simulation::network::CutShape;
 
@@ -43,7 +43,10 @@ impl<'a> dyn Engine<'a> + '_ {
         self.world_mut().network.cut(strike, CutShape::Groups(group_of));
         self.world_mut().count("partitions", 1);
         members.retain(|members| !members.is_empty());
-        Some(Struck { groups: members, ..self.cut("partition", labels.join(" | "), nodes) })
+        Some(Struck {
+            groups: members,
+            ..self.cut("partition", labels.join(FaultBand::BETWEEN_SIDES), nodes)
+        })
     }
 
     pub(super) fn one_way(&mut self, strike: usize, from: &Target, to: &Target) -> Option<Struck> {
