@@ -170,11 +170,14 @@ impl Courses {
     /// All of it, at the end of a run.
     pub(crate) fn finish(mut self, end: SimTime) -> (Vec<Course>, Vec<StageChange>) {
         let count = usize::try_from(end.0.div_ceil(self.width)).unwrap_or(0);
+        let others = self.courses.len();
         for ((name, is_min, of), (current, mut buckets)) in std::mem::take(&mut self.levels) {
             buckets.resize(count.max(buckets.len()), current);
             let name = if is_min { &format!("{name}:min") } else { name };
             self.course(name, false).lanes.push((of.to_string(), buckets));
         }
+        // Gauges, such as lag, are plotted first.
+        self.courses.rotate_left(others);
         let names: SortedSet<&str> = self.spreads.iter().map(|(name, ..)| *name).collect();
         for name in names {
             for (percentile, one_in) in PERCENTILES {
