@@ -99,3 +99,26 @@ fn settings_for_another_engine_cause_a_warning() {
     let loaded = loaded_into("pipeline.streams", "num.standby.replicas=1", "", &[]).unwrap();
     assert!(loaded.remarks.to_string().contains("another engine runs the job"));
 }
+
+#[test]
+fn valid_client_files_load() {
+    let file = "linger.ms=0.5\npartitioner=murmur2\nmessage.timeout.ms=5000\nacks=${env:ACKS}";
+    let loaded = loaded_into("kafka.producer", file, "", &[]).unwrap();
+    let warnings = loaded.remarks.to_string();
+    assert!(warnings.contains("the variable in `acks` is not resolved"), "{warnings}");
+    assert_eq!(loaded.plan.config.0.downcast_ref::<Config>().unwrap().producer.linger_ms.0, 1);
+    for (file, expected) in [
+        ("partition.assignment.strategy=com.example.Mine", "a custom assignor is not modelled"),
+        ("group.protocol=CONSUMER\nsession.timeout.ms=45000", "Kafka refuses to start a consumer"),
+    ] {
+        let warnings = loaded_into("kafka.consumer", file, "", &[]).unwrap().remarks.to_string();
+        assert!(warnings.contains(expected), "{warnings}");
+    }
+}
+
+#[test]
+fn a_setting_that_affects_results_has_its_own_warning() {
+    let warnings = loaded("broker.rack=a\nlog.dirs=/data", "", &[]).unwrap().remarks.to_string();
+    assert!(warnings.contains("real system: `broker.rack`"), "{warnings}");
+    assert!(warnings.contains("`racks`") && warnings.contains("no effect: log.dirs"), "{warnings}");
+}

@@ -28,6 +28,12 @@ use crate::{diagnose, suggest};
 const KEYWORD: &str = "x-properties";
 /// Lists all names of a setting that has several, from the highest precedence to the lowest.
 const NAMES: &str = "x-names";
+/// Lists the unmodelled settings that can change the product's results, in the same form.
+const AFFECTS_RESULTS: &str = "x-affects-results";
+/// Maps unmodelled settings to the protocol's keys that replace them.
+const INSTEAD: &str = "x-instead";
+/// Marks an integer setting for which some clients accept fractions.
+const ROUNDED: &str = "x-rounded";
 /// The key that names the files.
 const FILES: &str = "properties";
 
@@ -104,8 +110,24 @@ impl Expander<'_> {
                 table.insert(name, value);
             }
         }
+        self.report_ignored(ignored, schema, path);
+    }
+
+    /// Gives each setting that can change the results a warning of its own, and lists the others.
+    fn report_ignored(&mut self, ignored: BTreeSet<String>, schema: &Value, path: &Path) {
+        let (serious, ignored): (Vec<_>, Vec<_>) =
+            ignored.into_iter().partition(|name| is_listed(name, &schema[AFFECTS_RESULTS]));
+        for name in serious {
+            let finding = Finding::warning_nowhere(format!(
+                "results can differ from the real system: `{name}` in `{path}` is not modelled"
+            ));
+            self.findings.push(match schema[INSTEAD][&name].as_str() {
+                Some(key) => finding.help(format!("set the protocol's `{key}` instead")),
+                None => finding,
+            });
+        }
         if !ignored.is_empty() {
-            let names = Vec::from_iter(ignored).join(", ");
+            let names = ignored.join(", ");
             self.findings.push(Finding::warning_nowhere(format!(
                 "these `{path}` settings are not modelled and have no effect: {names}"
             )));
@@ -178,7 +200,9 @@ impl Expander<'_> {
             let key = Site::new(source, start..start + name.len());
             if let Some(field) = field(&name, schema) {
                 let site = Site::new(source, key.end + 1..key.end + 1 + value.len());
-                loaded.insert(name, Tree { data: Data::Scalar(typed(value, field)), site, key });
+                if let Some(value) = self.value(&name, value, field, &site) {
+                    loaded.insert(name, Tree { data: Data::Scalar(value), site, key });
+                }
             } else if !is_unmodelled(&name, schema)
                 && let Some(meant) = suggest::nearest(&name, modelled(schema))
             {
@@ -193,6 +217,38 @@ impl Expander<'_> {
         table.extend(without_aliases(loaded, schema));
         Ok(())
     }
+
+    /// The value of a modelled setting in a file; `None` if a config provider would supply it.
+    fn value(&mut self, name: &str, text: String, field: &Value, site: &Site) -> Option<Value> {
+        // An optional string is an identifier, and a lenient setting has its own warning.
+        let takes_any = field["type"] == json!(["string", "null"]) && field["enum"].is_null()
+            || field["x-lenient"] == true;
+        if !takes_any && text.split_once("${").is_some_and(|(_, rest)| rest.contains('}')) {
+            let message = format!(
+                "results can differ from the real system: the variable in `{name}` is not resolved, so the setting is ignored"
+            );
+            let help = "set the value in the scenario or with `--set`";
+            self.findings.push(Finding::warning(site.clone(), message).help(help));
+            return None;
+        }
+        if field[ROUNDED] == true
+            && let Some((whole, is_exact)) = rounded_up(&text)
+        {
+            if !is_exact {
+                let message = format!("`{name}` is rounded up to {whole}");
+                self.findings.push(Finding::warning(site.clone(), message));
+            }
+            return Some(whole.into());
+        }
+        Some(typed(text, field))
+    }
+}
+
+/// A decimal fraction as the next whole number, and whether the two are equal.
+fn rounded_up(text: &str) -> Option<(u64, bool)> {
+    let (whole, fraction) = text.split_once('.')?;
+    let is_exact = fraction.parse::<u64>().ok()? == 0;
+    Some((whole.parse::<u64>().ok()?.checked_add((!is_exact).into())?, is_exact))
 }
 
 /// The text that diagnostics quote, with the file's line numbers, and the offset of each setting in it.
@@ -249,11 +305,14 @@ fn modelled(schema: &Value) -> impl Iterator<Item = &str> {
 }
 
 fn is_unmodelled(name: &str, schema: &Value) -> bool {
+    schema["properties"].get(name).is_none() && is_listed(name, &schema[KEYWORD])
+}
+
+fn is_listed(name: &str, patterns: &Value) -> bool {
     let matches = |pattern: &str| {
         pattern.strip_suffix('*').map_or(pattern == name, |prefix| name.starts_with(prefix))
     };
-    schema["properties"].get(name).is_none()
-        && schema[KEYWORD].as_str().is_some_and(|names| names.split_whitespace().any(matches))
+    patterns.as_str().is_some_and(|names| names.split_whitespace().any(matches))
 }
 
 /// A property's text as a number or a boolean, if it is one and the setting is not a string.
@@ -268,6 +327,9 @@ fn typed(text: String, field: &Value) -> Value {
 /// Lets a marked table's JSON Schema accept files, nested keys and settings that are not modelled.
 pub(crate) fn widen_schema(schema: &mut Value) {
     if schema.as_object_mut().and_then(|schema| schema.remove(KEYWORD)).is_some() {
+        if let Some(schema) = schema.as_object_mut() {
+            schema.retain(|key, _| key != AFFECTS_RESULTS && key != INSTEAD);
+        }
         schema["additionalProperties"] = json!(true);
         schema["properties"][FILES] = json!({
             "description": "Java `.properties` files, relative to the scenario. Later files and this table's keys take precedence.",
