@@ -182,7 +182,6 @@ pub(super) enum Error {
     FencedLeaderEpoch,
     OffsetNotAvailable,
     NotEnoughReplicas,
-    NotEnoughReplicasAfterAppend,
     OutOfOrderSequence,
     MessageTooLarge,
     /// The batch is larger than a segment.

@@ -87,3 +87,20 @@ fn by_duration_skips_only_older_records() {
     // The first 6 s of 30 records/s.
     assert!((150..210).contains(&skipped("kafka.consumer.auto.offset.reset=by_duration:PT4S")));
 }
+
+#[test]
+fn a_member_that_does_not_revoke_is_fenced_after_its_rebalance_timeout() {
+    // It is killed during a long poll, after a heartbeat asked it to revoke. Its session outlasts the run.
+    let faults = "{ at = '0s', kill = 'consumer2', restart_after = '5s' }, \
+        { at = '8s', kill = 'consumer1' }";
+    let expired = |interval: u32| {
+        let settings = [
+            "kafka.broker.group.consumer.session.timeout.ms=45000",
+            "kafka.sink.process_time=10s",
+            "kafka.consumer.max.poll.records=1",
+            &format!("kafka.consumer.max.poll.interval.ms={interval}"),
+        ];
+        group(faults, &settings)("members_expired")
+    };
+    assert_eq!([expired(12_000), expired(40_000)], [1, 0]);
+}

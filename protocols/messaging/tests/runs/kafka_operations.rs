@@ -1,6 +1,7 @@
 //! Shutdowns, reassignments and the limits of Kafka's sizes, segments and disks.
 
 use rehearsal_protocols_messaging::entries::ALL;
+use rehearsal_protocols_messaging::kafka::Partitioner;
 use rehearsal_protocols_testing::scenarios::{load, run};
 use rehearsal_sim::record::{Head, Judgement};
 
@@ -39,6 +40,13 @@ fn a_static_member_keeps_its_partitions_when_it_stops() {
     };
     assert!(stall("kafka.consumer.max.poll.records=500") <= 3);
     assert!(stall("kafka.consumer.group.instance.id=a") > 20);
+}
+
+#[test]
+fn a_consumer_revokes_its_partitions_when_it_closes() {
+    let revoked = |fault| head(fault, &[]).metrics["partitions_revoked"];
+    assert_eq!(revoked("{ at = '7s', stop = 'consumer1' }"), 3);
+    assert_eq!(revoked("{ at = '7s', kill = 'consumer1' }"), 0);
 }
 
 #[test]
@@ -155,4 +163,54 @@ fn a_cooperative_member_repeats_what_it_processed_during_the_rebalance() {
     };
     assert!(repeats("cooperative-sticky") > 0);
     assert_eq!(repeats("range"), 0);
+}
+
+#[test]
+fn a_write_that_the_isr_shrink_overtakes_waits_and_uses_no_retries() {
+    // The write cannot commit, because the frozen follower stays in the ISR until it is fenced.
+    let settings = ["kafka.broker.default.replication.factor=2", "kafka.broker.num.partitions=1"];
+    let failed = |fault| {
+        let run = head(fault, &[&settings[..], &["kafka.producer.retries=1"]].concat()).metrics;
+        assert!(run["isr_shrinks"] > 0);
+        run["records_failed"]
+    };
+    assert_eq!(failed("{ at = '5s', freeze = 'n2', for = '18s' }"), 0);
+    // If the follower leaves between two writes, the next one is refused instead.
+    assert!(failed("{ at = '5020ms', stop = 'n2', restart_after = '15s' }") > 100);
+}
+
+#[test]
+fn a_restarted_broker_registers_with_exponential_backoff() {
+    // The attempts follow the restart by 0, 0.1, 0.3, ..., 6.3 and 12.7 s. The session ends 7 to 9 s
+    // after the kill, between the last two.
+    let fault = "{ at = '5s', kill = 'n1', restart_after = '100ms' }";
+    let settings =
+        ["kafka.broker.default.replication.factor=1", "kafka.broker.min.insync.replicas=1"];
+    let stall = head(fault, &settings).metrics["stall_ns"];
+    assert!((25 * SECOND / 2..15 * SECOND).contains(&stall), "{stall}");
+}
+
+#[test]
+fn a_throttled_move_has_no_initial_burst() {
+    // The partition has about 100 kB and gains 10 kB/s: 2.5 s of copying, plus pauses of 1 s.
+    let settings = [
+        "cluster.brokers=4",
+        "kafka.record_size=1000",
+        "kafka.broker.replica.fetch.max.bytes=5000",
+        "kafka.reassign=[{ at = '10s', partition = 0, replicas = ['n4'], throttle = 50000 }]",
+    ];
+    let time = head("", &settings).metrics["reassignment_ns"];
+    assert!((2 * SECOND..7 * SECOND).contains(&time), "{time}");
+}
+
+#[test]
+fn fnv1a_matches_the_test_vectors_of_librdkafka() {
+    // The decimal keys of `unittest_fnv1a` in rdfnv1a.c.
+    let vectors = [(1234, 0x023b_dd03), (234, 0x2dea_3cd2), (34, 0x740f_a83e), (4, 0x310c_a263)];
+    for (key, hash) in vectors {
+        for count in [7, 1000, u16::MAX] {
+            let partition = Partitioner::Fnv1aRandom.partition(key, count);
+            assert_eq!(u32::from(partition), hash % u32::from(count), "{key}");
+        }
+    }
 }

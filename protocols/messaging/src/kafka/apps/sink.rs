@@ -104,6 +104,9 @@ impl Sink {
             } else if self.is_stopping && self.unprocessed.is_empty() {
                 self.consumer.begin_close(fx);
                 if self.consumer.is_closed(fx) {
+                    // Java's `close` revokes the whole assignment.
+                    let assigned = self.consumer.positions().len() + self.unpositioned.len();
+                    fx.count("partitions_revoked", assigned as u64);
                     fx.exit("the consumer closed");
                 }
                 return;

@@ -218,8 +218,10 @@ impl Broker {
             data,
         };
         // In-sync followers are never throttled, but their traffic counts against the quota.
-        if replica.state.throttle().is_some() && matches!(fetch.reader, Reader::Follower { .. }) {
-            self.leader_quota.record(fetched.bytes(), fx.now());
+        // Other partitions add empty samples, so a leader can start a move with a burst.
+        if !fx.config().reassign.is_empty() && matches!(fetch.reader, Reader::Follower { .. }) {
+            let bytes = replica.state.throttle().map_or(0, |_| fetched.bytes());
+            self.leader_quota.record(bytes, fx.now());
         }
         Ok(fetched)
     }

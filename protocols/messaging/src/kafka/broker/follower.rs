@@ -26,20 +26,22 @@ impl Broker {
             {
                 continue;
             }
-            let mut positions = Vec::with_capacity(partitions.len());
+            let (mut positions, mut throttled) = (Vec::with_capacity(partitions.len()), Vec::new());
             for id in partitions {
                 let replica = &self.replicas[id];
                 let is_in_sync = || replica.state.isr.contains(&self.id);
-                if replica.is_removed || self.phase != Phase::Running && !is_in_sync() {
+                if replica.is_removed
+                    || self.phase != Phase::Running && !is_in_sync()
+                    || !self.network.alarm.is_due(replica.fetch_after, fx)
+                {
                     continue;
                 }
                 if let Some(rate) = replica.follower_throttle(fx)
                     && !is_in_sync()
                     && self.follower_quota.is_exceeded(rate, fx.now())
                 {
-                    let backoff = config.replica_fetch_backoff_ms.span().max(MIN_WAIT);
-                    self.network.alarm.is_due(fx.now() + backoff, fx);
-                } else if self.network.alarm.is_due(replica.fetch_after, fx) {
+                    throttled.push(*id);
+                } else {
                     let is_trusted = replica.has_truncated && trusts_first_answer(fx);
                     positions.push(Position {
                         partition: replica.id,
@@ -49,7 +51,14 @@ impl Broker {
                     });
                 }
             }
-            if !positions.is_empty() {
+            if positions.is_empty() {
+                // A fetcher without work sleeps before it checks the quota again.
+                let until = fx.now() + config.replica_fetch_backoff_ms.span().max(MIN_WAIT);
+                for id in throttled {
+                    self.replicas.get_mut(&id).expect("it was read above").fetch_after = until;
+                    self.network.alarm.is_due(until, fx);
+                }
+            } else {
                 let request = Request::Fetch(Fetch {
                     reset_to: None,
                     reader: Reader::Follower { broker_epoch: fx.incarnation() },

@@ -10,17 +10,26 @@ use super::replica::Replica;
 use super::shutdown::Phase;
 use crate::kafka::api::{Request, Response};
 use crate::kafka::metadata::Metadata;
-use crate::kafka::network::{Call, Lane};
+use crate::kafka::network::{Call, Lane, MIN_WAIT};
 use crate::kafka::record::{OFFSETS, TRANSACTIONS};
 use crate::kafka::{Fx, Role};
 
 /// The pause before trying the next controller, and before the second heartbeat of a shutdown.
 const BACKOFF: Span = Span::millis(50);
 
+/// The pause after a refused registration. It doubles up to the session timeout, and varies by 2%.
+fn registration_backoff(refusals: u32, fx: &mut Fx<'_>) -> Span {
+    let max = fx.config().broker.broker_session_timeout_ms.span().max(MIN_WAIT);
+    let fiftieth = (Span::millis(100).0 << refusals.min(30)).min(max.0) / 50;
+    Span(49 * fiftieth + fx.pick(2 * fiftieth)).min(max)
+}
+
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Lifecycle {
     controller: NodeId,
     retry_at: LocalTime,
+    /// The responses so far that lacked this process's registration.
+    refusals: u32,
     pub(super) next_heartbeat: LocalTime,
     pub(super) latest: Arc<Metadata>,
 }
@@ -33,6 +42,7 @@ impl Lifecycle {
         Lifecycle {
             controller: fx.all(Role::Controller).next().expect("validated"),
             retry_at: fx.now(),
+            refusals: 0,
             next_heartbeat: fx.now() + Span(phase),
             latest: Arc::new(Metadata::initial(fx)),
         }
@@ -86,11 +96,24 @@ impl Broker {
         }
     }
 
-    pub(super) fn on_controller_response(&mut self, call: &Call, response: &Response, fx: &Fx<'_>) {
+    pub(super) fn on_controller_response(
+        &mut self,
+        call: &Call,
+        response: &Response,
+        fx: &mut Fx<'_>,
+    ) {
         let link = &mut self.lifecycle;
         match response {
             Response::Cluster(metadata) if metadata.version >= link.latest.version => {
                 link.latest = metadata.clone();
+                if metadata.brokers[fx.me().index()].epoch == fx.incarnation() {
+                    if std::mem::take(&mut link.refusals) > 0 {
+                        link.next_heartbeat = fx.now();
+                    }
+                } else if call.header.is_on(Lane::Heartbeat) {
+                    link.next_heartbeat = fx.now() + registration_backoff(link.refusals, fx);
+                    link.refusals += 1;
+                }
             }
             _ => {
                 if call.header.is_on(Lane::Heartbeat) {

@@ -41,10 +41,13 @@ impl Broker {
         for (index, (partition, batch)) in batches.iter().enumerate() {
             let result = self.append(*partition, batch.clone(), acks, fx);
             if acks == Acks::All
-                && result.is_ok()
+                && let Ok(first) = result
                 && mutant!(fx, Bug::AcksBeforeReplication, true, false)
             {
-                awaited.push(self.await_log_end(index, *partition));
+                let end = self.await_log_end(index, *partition);
+                // A recognized retry waits only for the original batch.
+                let offset = batch.sequence.map_or(end.offset, |_| first + batch.count());
+                awaited.push(Awaited { offset, ..end });
             }
             results.push(result);
         }
@@ -93,6 +96,8 @@ impl Broker {
         Awaited { index, partition, epoch: replica.state.leader_epoch, offset: replica.log.end() }
     }
 
+    /// Below the minimum ISR, the high watermark stops. A write that is already in the log then waits
+    /// for its timeout, and blocks the later requests of its connection.
     pub(super) fn complete_responses(&mut self, fx: &mut Fx<'_>) {
         for delayed in &mut self.responses {
             delayed.awaited.retain(|awaited| {
@@ -101,8 +106,6 @@ impl Broker {
                     Error::NotLeader
                 } else if replica.log.high_watermark >= awaited.offset {
                     return false;
-                } else if replica.is_under_min_isr() {
-                    Error::NotEnoughReplicasAfterAppend
                 } else if self.network.alarm.is_due(delayed.deadline, fx) {
                     Error::RequestTimedOut
                 } else {

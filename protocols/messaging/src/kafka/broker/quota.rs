@@ -11,29 +11,40 @@ const WINDOWS: u64 = 11;
 /// The recent replication traffic of all throttled partitions, in one direction.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Quota {
-    /// The start and the bytes of each window.
-    samples: VecDeque<(LocalTime, u64)>,
+    samples: VecDeque<Sample>,
 }
 
-fn is_recent(start: LocalTime, now: LocalTime) -> bool {
-    now.since(start) < WINDOW * WINDOWS
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+struct Sample {
+    start: LocalTime,
+    updated: LocalTime,
+    bytes: u64,
+}
+
+impl Sample {
+    fn is_recent(&self, now: LocalTime) -> bool {
+        now.since(self.updated) < WINDOW * WINDOWS
+    }
 }
 
 impl Quota {
     pub(super) fn record(&mut self, bytes: u64, now: LocalTime) {
-        self.samples.retain(|(start, _)| is_recent(*start, now));
         match self.samples.back_mut() {
-            Some((start, sum)) if now.since(*start) < WINDOW => *sum += bytes,
-            _ => self.samples.push_back((now, bytes)),
+            Some(last) if now.since(last.start) < WINDOW => {
+                (last.updated, last.bytes) = (now, last.bytes + bytes);
+            }
+            _ => {
+                self.samples.retain(|sample| sample.is_recent(now));
+                self.samples.push_back(Sample { start: now, updated: now, bytes });
+            }
         }
     }
 
-    /// The rate is measured over at least ten windows, so an idle broker may start with a burst.
+    /// Kafka's `SimpleRate`: the rate since the oldest sample began, over at least one window.
     pub(super) fn is_exceeded(&self, bytes_per_second: u64, now: LocalTime) -> bool {
-        let recent = || self.samples.iter().filter(|(start, _)| is_recent(*start, now));
-        let age = recent().next().map_or(0, |(start, _)| now.since(*start).0);
-        let elapsed = (WINDOWS - 1) * WINDOW.0 + age % WINDOW.0;
-        let bytes: u128 = recent().map(|(_, bytes)| u128::from(*bytes)).sum();
-        bytes * u128::from(Span::secs(1).0) > u128::from(bytes_per_second) * u128::from(elapsed)
+        let recent = || self.samples.iter().filter(|sample| sample.is_recent(now));
+        let elapsed = recent().next().map_or(WINDOW, |oldest| now.since(oldest.start).max(WINDOW));
+        let bytes: u128 = recent().map(|sample| u128::from(sample.bytes)).sum();
+        bytes * u128::from(Span::secs(1).0) > u128::from(bytes_per_second) * u128::from(elapsed.0)
     }
 }

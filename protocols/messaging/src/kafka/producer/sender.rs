@@ -163,9 +163,7 @@ impl Producer {
             Error::NotConnected | Error::BrokerNotAvailable => return,
             _ => self.discovery.expire(),
         }
-        let is_refused =
-            matches!(error, Error::NotEnoughReplicas | Error::NotEnoughReplicasAfterAppend);
-        fx.count("not_enough_replicas", is_refused.into());
+        fx.count("not_enough_replicas", (error == Error::NotEnoughReplicas).into());
         if batch.failures >= self.config.retries
             || matches!(error, Error::ProducerFenced | Error::InvalidTxnState)
             || (has_gap && self.transaction.is_some())
