@@ -107,6 +107,10 @@ impl Contender {
             }
         } else if let Some(leads) = &mut self.leads {
             leads.on_message(from, body, fx);
+            // Any request renews a ZooKeeper session, and the client pings only when it is idle.
+            if matches!(body, Message::Kept(Done::Newest(_))) {
+                self.claim(fx);
+            }
         }
     }
 
