@@ -90,6 +90,24 @@ fn high_availability_recovers_the_job_after_the_lease() {
 }
 
 #[test]
+fn a_checkpoint_renews_the_lease() {
+    // Periodic renewals alone would end at 6.7 s, and the last checkpoint is at 9 s.
+    let set =
+        ["cluster.coordinators=2", "dataflow.lease=20s", "dataflow.checkpointing.interval=3s"];
+    let [lag] = measure("{at='10s',kill='leader'}", &set, ["lag_ms_max"]);
+    assert!((19_900..20_500).contains(&lag), "{lag}");
+}
+
+#[test]
+fn restarts_are_a_loop_only_until_the_job_recovers() {
+    let headline =
+        |duration| run(JOB, &["expect=[]", "fault=[{at='12s',kill='n2'}]", duration]).headline();
+    assert!(headline("duration=25s").contains("restart loop"));
+    let recovered = headline("duration=60s");
+    assert!(recovered.contains("restarts in a row") && !recovered.contains("loop"), "{recovered}");
+}
+
+#[test]
 fn slot_groups_decide_whether_a_channel_crosses_workers() {
     let text = include_str!("../../cases/products/dataflow/backpressure-sender-buffers.toml");
     let seconds = |set: &[&str]| run(text, set).metrics["checkpoint_ms_max"] / 1000;

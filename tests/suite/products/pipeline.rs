@@ -73,6 +73,30 @@ fn restarts_reuse_a_killed_workers_slots() {
 }
 
 #[test]
+fn restarts_are_a_loop_only_until_the_job_recovers() {
+    assert!(job(KILL, "duration=25s").headline().contains("restart loop"));
+    let recovered = job(KILL, "").headline();
+    assert!(recovered.contains("restarts in a row") && !recovered.contains("loop"), "{recovered}");
+}
+
+#[test]
+fn a_checkpoint_renews_a_zookeeper_session_but_not_a_kubernetes_lease() {
+    let stall = |service: &str| {
+        let settings = format!(
+            "duration=60s ck.interval=3s flink.sink.delivery-guarantee=exactly-once \
+             consumer.isolation.level=read_committed flink.high-availability.{service}"
+        );
+        let head = job("{ at = '13s', kill = 'coordinators', restart_after = '1s' }", &settings);
+        head.metrics["output_stall_ns"] / SECOND
+    };
+    let session = "type=zookeeper flink.high-availability.zookeeper.client.session-timeout=21s";
+    let lease =
+        "type=kubernetes flink.high-availability.kubernetes.leader-election.lease-duration=21s";
+    // The last periodic renewal is at 7 s, and the last checkpoint at 12 s.
+    assert!((4..=6).contains(&(stall(session) - stall(lease))));
+}
+
+#[test]
 fn a_stopped_worker_costs_one_restart() {
     let head = job("{ at = '12s', stop = 'worker2' }", "");
     assert_eq!(head.metrics["job_restarts"], 1);

@@ -334,6 +334,7 @@ impl Protocol for Dataflow {
         "attempts",
         "failures",
         "consecutive_restarts_max",
+        "restart_loop",
         "jobs_failed",
         "jobs_finished",
         "jobs_judged",

@@ -7,13 +7,16 @@ use super::config::Restart;
 use super::region::after;
 
 /// This many restarts without a checkpoint or commit between them are a restart loop.
-const LOOP: i64 = 3;
+#[doc(hidden)]
+pub const LOOP: i64 = 3;
 
-/// Names a restart loop in the headline. Not a stable API.
+/// Names repeated restarts in the headline, as a loop if the run ended in one. Not a stable API.
 #[doc(hidden)]
 pub fn warn_of_restart_loop(run: &mut Assessment) {
-    if run.metric("consecutive_restarts_max") >= LOOP {
+    if run.metric("restart_loop") > 0 {
         run.warn_of("consecutive_restarts_max", "restart loop, restarts without a commit");
+    } else if run.metric("consecutive_restarts_max") >= LOOP {
+        run.warn_of("consecutive_restarts_max", "restarts in a row");
     }
 }
 

@@ -2,6 +2,7 @@
 
 use rehearsal_protocols_messaging::kafka::Partitioner;
 use rehearsal_protocols_messaging::kafka::checks::shared::{Waits, bound_latency};
+use rehearsal_protocols_streaming::dataflow::restarts::LOOP;
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{SimTime, Span};
@@ -31,7 +32,12 @@ pub(super) fn report(outcomes: &Outcomes<'_>, run: &mut Assessment) {
     run.set_metric("output_lag_max", output);
     run.set_metric("consumer_lag_max", input.max(output));
     let counted = run.metric("consecutive_restarts_max").unsigned_abs();
-    run.set_metric("consecutive_restarts_max", counted.max(crash_loop(outcomes)));
+    let (most, last) = crash_loop(outcomes);
+    run.set_metric("consecutive_restarts_max", counted.max(most));
+    let is_looping = last >= LOOP.unsigned_abs() || !outcomes.ledger.looping.is_empty();
+    if is_looping && outcomes.has_backlog() {
+        run.set_metric("restart_loop", 1);
+    }
 }
 
 fn report_stalls(outcomes: &Outcomes<'_>, run: &mut Assessment) {
@@ -58,10 +64,10 @@ fn report_stalls(outcomes: &Outcomes<'_>, run: &mut Assessment) {
     bound_latency(run, delivered, failed, ages);
 }
 
-/// The most crashes of one of the job's processes between two commits, once the input has begun. A
-/// process cannot count these itself.
-fn crash_loop(outcomes: &Outcomes<'_>) -> u64 {
-    let (ledger, mut most) = (outcomes.ledger, 0);
+/// The most crashes of one of the job's processes between two commits, once the input has begun,
+/// and the most since the last commit. A process cannot count these itself.
+fn crash_loop(outcomes: &Outcomes<'_>) -> (u64, u64) {
+    let (ledger, mut most, mut last) = (outcomes.ledger, 0, 0);
     let mut sent = ledger.items().map(|(_, record, _)| record.sent).peekable();
     let begins = std::iter::once(SimTime::ZERO).chain(ledger.commits.iter().copied());
     let ends = ledger.commits.iter().copied().chain([outcomes.end]);
@@ -71,9 +77,12 @@ fn crash_loop(outcomes: &Outcomes<'_>) -> u64 {
         let is_behind = end == outcomes.end && outcomes.has_backlog();
         let Some(first) = is_behind.then_some(begin).or(sent.peek().copied()) else { continue };
         for node in &ledger.setup.job_nodes {
-            let crashes = outcomes.crashes.since(*node, first);
-            most = most.max(crashes.partition_point(|at| *at < end));
+            let crashes = outcomes.crashes.since(*node, first).partition_point(|at| *at < end);
+            most = most.max(crashes);
+            if end == outcomes.end {
+                last = last.max(crashes);
+            }
         }
     }
-    most as u64
+    (most as u64, last as u64)
 }

@@ -4,7 +4,7 @@ use rehearsal_protocols_messaging::kafka::checks::shared::Logs;
 use rehearsal_protocols_messaging::kafka::{self, TopicPartition};
 use rehearsal_sim::invariant::{EventRef, Ghost, Note};
 use rehearsal_sim::protocol::{Kinds, NodeId};
-use rehearsal_sim::sorted::SortedMap;
+use rehearsal_sim::sorted::{SortedMap, SortedSet};
 use rehearsal_sim::time::SimTime;
 
 use super::outcomes::Outcome;
@@ -73,6 +73,8 @@ pub(super) struct Ledger {
     pub(super) logs: Logs<kafka::Record>,
     /// When the job completed each checkpoint, commit or batch.
     pub(super) commits: Vec<SimTime>,
+    /// The nodes that have restarted the job repeatedly since their last commit.
+    pub(super) looping: SortedSet<NodeId>,
     /// The highest offset that the job read from each partition.
     pub(super) read_offsets: SortedMap<u16, u64>,
     /// The highest record ID that it read from each partition and producer.
@@ -219,7 +221,9 @@ impl Ghost<Event> for Ledger {
                 }
                 self.uncommitted.extend(items.iter());
             }
+            Event::RestartLoop => _ = self.looping.insert(note.node),
             Event::JobCommitted { offsets, written } => {
+                self.looping.remove(&note.node);
                 self.commits.push(note.at);
                 offsets.iter().for_each(|(id, offset)| self.logs.partition(*id).commit(*offset));
                 let all = std::mem::take(&mut self.uncommitted);

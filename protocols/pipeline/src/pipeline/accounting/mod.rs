@@ -9,15 +9,15 @@ mod text;
 
 use rehearsal_protocols_messaging::kafka::checks::shared::warn_of_limits;
 use rehearsal_protocols_messaging::kafka::{self, Offsets};
-use rehearsal_protocols_streaming::dataflow::restarts::warn_of_restart_loop;
+use rehearsal_protocols_streaming::dataflow::restarts::{LOOP, warn_of_restart_loop};
 use rehearsal_sim::assessment::{Assessment, JobStatus};
 use rehearsal_sim::kinds;
 use rehearsal_sim::protocol::NodeId;
 
 pub(super) use checks::INVARIANTS;
 
-use super::Config;
 use super::job::{Items, Row};
+use super::{Config, Fx};
 
 /// The properties that the settings promise, and what else the accounting needs to know about them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -80,16 +80,27 @@ pub(crate) enum Event {
         /// The items whose results it covers; `None` for all that were written so far.
         written: Option<Items<u64>>,
     },
+    /// The node has restarted its part of the job repeatedly since its last commit.
+    RestartLoop,
 }
 kinds!(Event {
     in Kafka(kafka::Event),
     ProducerStarted, InputSent, InputAcked, InputFailed, InputRead, DroppedLate, ResultsWritten,
-    ResultsConsumed, SnapshotTaken, StoreRestored, BatchPlanned, JobCommitted,
+    ResultsConsumed, SnapshotTaken, StoreRestored, BatchPlanned, JobCommitted, RestartLoop,
 });
 
 impl From<kafka::Event> for Event {
     fn from(event: kafka::Event) -> Event {
         Event::Kafka(event)
+    }
+}
+
+/// Counts a restart, of which there have been `consecutive` since the node's last commit.
+pub(super) fn count_restart(consecutive: i64, fx: &mut Fx<'_>) {
+    fx.count("job_restarts", 1);
+    fx.gauge("consecutive_restarts", consecutive);
+    if consecutive >= LOOP {
+        fx.note(Event::RestartLoop);
     }
 }
 
@@ -127,6 +138,7 @@ pub(super) const METRICS: &[&str] = &[
     "checkpoints_expired",
     "job_restarts",
     "consecutive_restarts_max",
+    "restart_loop",
     "jobs_failed",
     "sink_commits_failed",
     "restored_records",
@@ -158,6 +170,10 @@ pub(super) fn assess(config: &Config, run: &mut Assessment) {
             && run.metric("sent") > run.metric("unacknowledged")
             && config.input.due(count.saturating_sub(1)) < run.duration();
         run.job(if is_drained { JobStatus::Finished } else { JobStatus::Unfinished });
+        // Without checkpoints, only the output shows that the job has recovered.
+        if is_drained && !config.flink.has_checkpoints() && run.metric("restart_loop") > 0 {
+            run.set_metric("restart_loop", 0);
+        }
     }
     warn_of_restart_loop(run);
     if run.metric("sent") == 0 {

@@ -72,6 +72,7 @@ impl fmt::Debug for Event {
                 write!(f, "StoreRestored {{ partition: {partition} }}")
             }
             Event::BatchPlanned => f.write_str("BatchPlanned"),
+            Event::RestartLoop => f.write_str("RestartLoop"),
             Event::JobCommitted { .. } => f.write_str("JobCommitted"),
         }
     }

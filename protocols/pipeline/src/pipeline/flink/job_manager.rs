@@ -11,8 +11,9 @@ use super::backoff::{Backoff, Decision};
 use super::checkpoints::Checkpoints;
 use super::region::Region;
 use super::registry::Registry;
-use super::settings::Failover;
+use super::settings::{Availability, Failover};
 use super::{Metadata, Snapshot};
+use crate::pipeline::accounting::count_restart;
 use crate::pipeline::membership::Process;
 use crate::pipeline::{Application, Event, Fx, Message, Role, Stored, Timer};
 
@@ -36,8 +37,7 @@ impl Metadata {
 
     fn count_restart(&mut self, fx: &mut Fx<'_>) {
         self.restarts += 1;
-        fx.count("job_restarts", 1);
-        fx.gauge("consecutive_restarts", self.restarts);
+        count_restart(self.restarts, fx);
     }
 }
 
@@ -180,6 +180,11 @@ impl JobManager {
 
     /// Stores a checkpoint, and announces it once it is durable.
     fn store(&mut self, checkpoint: u64, snapshots: &[Arc<Snapshot>], fx: &mut Fx<'_>) {
+        // Any request renews a ZooKeeper session. A Kubernetes lease has only its own schedule.
+        let config = &fx.config().flink;
+        if matches!(config.availability, Availability::Zookeeper) {
+            self.metadata.leads_until = fx.now() + config.session_timeout;
+        }
         self.persist(fx);
         fx.note_synced(Event::JobCommitted {
             offsets: snapshots.iter().flat_map(|one| one.source.offsets.clone()).collect(),

@@ -134,9 +134,8 @@ impl Instance {
 
     /// Discards all uncommitted work and rejoins the group, as after a `TaskMigratedException`.
     fn rejoin(&mut self, fx: &mut Fx<'_>) {
-        fx.count("job_restarts", 1);
         self.restarts += 1;
-        fx.gauge("consecutive_restarts", self.restarts);
+        super::accounting::count_restart(self.restarts, fx);
         self.clients.close_reader(Some(self.reader), fx);
         self.clients.close_writer(self.writer, fx);
         (self.reader, self.writer) = connect(&mut self.clients, fx);
