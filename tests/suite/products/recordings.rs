@@ -3,8 +3,8 @@
 use std::fmt::Write;
 use std::fs;
 
-use rehearsal::experiments::validate::figure;
 use rehearsal::scenarios::library;
+use rehearsal_experiments::validate::figure;
 use serde_json::{Value, json};
 
 use crate::support::{bundled, golden, program, root};
