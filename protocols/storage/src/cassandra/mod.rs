@@ -168,6 +168,10 @@ impl Protocol for Cassandra {
         }
     }
 
+    fn page_cache(&self) -> Vec<Self::Record> {
+        if let Self::Server(server) = self { server.storage.unsynced() } else { Vec::new() }
+    }
+
     fn standing(&self) -> Standing {
         if matches!(self, Self::Damaged) { disk::STANDING_ASIDE } else { Standing::NONE }
     }

@@ -83,6 +83,12 @@ impl Storage {
         }
     }
 
+    /// The commit log entries that are written but not synced.
+    pub(super) fn unsynced(&self) -> Vec<Record> {
+        let unsynced = self.partitions.iter().filter(|(_, partition)| partition.is_unsynced);
+        unsynced.map(|(key, partition)| Record::Row(*key, partition.row.clone())).collect()
+    }
+
     pub(super) fn snapshot(&self) -> Vec<Record> {
         let mut records = Vec::new();
         for (key, Partition { row, paxos, .. }) in self.partitions.iter() {
