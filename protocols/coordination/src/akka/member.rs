@@ -200,6 +200,10 @@ impl Member {
         }
     }
 
+    pub(super) fn is_up(&self) -> bool {
+        self.status == Status::Up
+    }
+
     pub(super) fn view(&self, view: &mut View) {
         if let Some(cluster) = &self.cluster {
             let members = cluster.membership.through(Status::Down).map(|(node, entry)| {

@@ -122,6 +122,10 @@ impl Protocol for Akka {
         Standing { rank: member.status(), epoch: 0 }
     }
 
+    fn is_healthy(&self) -> bool {
+        if let Self::Member(member) = self { member.is_up() } else { true }
+    }
+
     fn view(&self, view: &mut View) {
         if let Self::Member(member) = self {
             member.view(view);
