@@ -60,7 +60,7 @@ pub(crate) fn invalid_swarm(seed: u64, report: &Report) -> Failure {
     let text = report.render(true);
     Failure::Diagnosed(format!(
         "{}\n(in the scenario generated for seed {seed}; set swarm.limits=false to keep \
-         the protocol's settings fixed)",
+         the protocol's settings fixed, or list the cluster sizes in swarm.sizes)",
         text.trim_end()
     ))
 }

@@ -122,3 +122,13 @@ fn a_setting_that_affects_results_has_its_own_warning() {
     assert!(warnings.contains("real system: `broker.rack`"), "{warnings}");
     assert!(warnings.contains("`racks`") && warnings.contains("no effect: log.dirs"), "{warnings}");
 }
+
+#[test]
+fn flink_reads_a_plain_number_as_milliseconds() {
+    let remarks = |timeout: u32| {
+        let file = format!("heartbeat.interval: 2000\nheartbeat.timeout: {timeout}");
+        loaded_into("pipeline.flink", &file, "", &[]).map(drop).map_err(|error| error.to_string())
+    };
+    assert_eq!(remarks(2000), Ok(()));
+    assert!(remarks(1999).unwrap_err().contains("must not exceed"));
+}

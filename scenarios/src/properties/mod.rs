@@ -34,6 +34,8 @@ const AFFECTS_RESULTS: &str = "x-affects-results";
 const INSTEAD: &str = "x-instead";
 /// Marks an integer setting for which some clients accept fractions.
 const ROUNDED: &str = "x-rounded";
+/// The unit of a duration that a properties file writes as a plain number.
+const BARE_UNIT: &str = "x-bare-unit";
 /// The key that names the files.
 const FILES: &str = "properties";
 
@@ -230,6 +232,9 @@ impl Expander<'_> {
             let help = "set the value in the scenario or with `--set`";
             self.findings.push(Finding::warning(site.clone(), message).help(help));
             return None;
+        }
+        if let Some(unit) = field[BARE_UNIT].as_str().filter(|_| text.parse::<u64>().is_ok()) {
+            return Some(format!("{text}{unit}").into());
         }
         if field[ROUNDED] == true
             && let Some((whole, is_exact)) = rounded_up(&text)

@@ -5,6 +5,7 @@ mod dataflow;
 mod differential;
 mod etcd;
 mod kafka;
+mod operations;
 mod pipeline;
 mod recordings;
 mod settings;

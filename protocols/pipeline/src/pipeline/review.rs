@@ -125,6 +125,28 @@ impl Config {
         })
     }
 
+    /// Settings with which a Flink job runs, but cannot commit.
+    fn review_commits(&self) -> impl Iterator<Item = Remark> {
+        let (flink, is_flink) = (&self.flink, self.engine == Engine::Flink);
+        let rules = [
+            (
+                flink.has_checkpoints() && flink.timeout < Span::millis(10),
+                "flink.execution.checkpointing.timeout",
+                "Flink rejects a checkpoint timeout below 10ms",
+                "use a longer timeout",
+            ),
+            (
+                !flink.has_checkpoints() && self.is_transactional(),
+                "flink.execution.checkpointing.interval",
+                "an exactly-once sink never commits without checkpoints",
+                "set an interval, or another `sink.delivery-guarantee`",
+            ),
+        ];
+        let broken = rules.into_iter().filter(move |rule| is_flink && rule.0);
+        broken
+            .map(|(_, key, message, help)| Remark { is_error: false, ..error(key, message, help) })
+    }
+
     fn review_combinations(&self) -> impl Iterator<Item = Remark> {
         let Settings { job, spark, engine, .. } = &**self;
         let has_receiver = *engine == Engine::Spark && spark.receiver;
@@ -217,7 +239,7 @@ impl protocol::Config for Config {
     fn review(&self, round_trip: Span) -> Vec<Remark> {
         let mut remarks = self.kafka.review(round_trip);
         remarks.extend(self.review_limits().chain(self.review_combinations()));
-        remarks.extend(self.review_flink());
+        remarks.extend(self.review_flink().chain(self.review_commits()));
         remarks.extend(self.review_job_consumer(round_trip, &remarks));
         if let Err(message) = &self.samplers {
             remarks.push(error("input", message, "correct the `keys` or `delay` distribution"));

@@ -8,8 +8,8 @@ use rehearsal_sim::time::Span;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::graph::Graph;
-use super::job::Operators;
+use super::graph::{Action, Graph, Step};
+use super::job::{Operators, Sink};
 use super::options::Options;
 use super::{ignored, size, vary};
 
@@ -313,6 +313,41 @@ impl Default for Config {
     }
 }
 
+impl Config {
+    /// Warns of settings with which the job cannot work.
+    fn warnings(&self, graph: &Graph) -> Vec<Remark> {
+        let is_transactional =
+            |step: &Step| matches!(step.action, Action::Sink(Sink::Transactional));
+        let is_streaming = !self.has_batches() && self.execution != Execution::Batch;
+        let rules = [
+            (
+                self.heartbeat > self.heartbeat_timeout,
+                "heartbeat_timeout",
+                "Flink rejects a `heartbeat_timeout` below `heartbeat`: healthy workers time out",
+                "set a shorter `heartbeat`",
+            ),
+            (
+                self.rhythm().is_some() && self.checkpointing.timeout < Span::millis(10),
+                "checkpointing",
+                "Flink rejects a checkpoint `timeout` below 10ms",
+                "use a longer timeout",
+            ),
+            (
+                is_streaming
+                    && self.rhythm().is_none()
+                    && graph.operators.iter().any(is_transactional),
+                "checkpointing",
+                "a transactional sink never commits without checkpoints",
+                "set `checkpointing.interval`, or use another sink",
+            ),
+        ];
+        let broken = rules.into_iter().filter(|rule| rule.0);
+        let warning =
+            |(_, key, message, help)| Remark { is_error: false, ..error(key, message, help) };
+        broken.map(warning).collect()
+    }
+}
+
 pub(super) fn error(key: &'static str, message: &str, help: &str) -> Remark {
     Remark { is_error: true, key, message: message.to_owned(), help: help.to_owned() }
 }
@@ -367,7 +402,9 @@ impl protocol::Config for Config {
             _ => self.room().saturating_mul(self.full() as u64),
         };
         match size::check_records(&graphs[0].operators, capacity) {
-            Ok(()) => ignored::review(&self.operators, &graphs[0]),
+            Ok(()) => {
+                [ignored::review(&self.operators, &graphs[0]), self.warnings(&graphs[0])].concat()
+            }
             Err((message, help)) => vec![error("operators", &message, &help)],
         }
     }

@@ -163,6 +163,7 @@ pub(super) const KEY_FIGURES: &[(&str, &str)] = &[
 
 pub(super) fn assess(config: &Config, run: &mut Assessment) {
     let count = config.input.count();
+    run.scheduled("`fail_at` times", config.flink.fail_at.iter().copied());
     if run.metric("jobs_failed") > 0 {
         run.job(JobStatus::Failed);
     } else if count < u64::MAX {

@@ -42,13 +42,17 @@ table! {
         "taskmanager.numberOfTaskSlots" slots: Option<u32> = None,
         /// Time from the coordinator's start after which a lack of slots counts as a failure.
         /// Default 5m.
+        #[schemars(extend("x-bare-unit" = "ms"))]
         "slot.request.timeout" slot_timeout: Span = Span::secs(300),
         /// Checkpoint interval, at least 10ms. 0s disables checkpoints, as Flink does by default.
         /// Default 1s.
+        #[schemars(extend("x-bare-unit" = "ms"))]
         "execution.checkpointing.interval" interval: Span = Span::secs(1),
         /// Time after which an incomplete checkpoint fails. Default 10m.
+        #[schemars(extend("x-bare-unit" = "ms"))]
         "execution.checkpointing.timeout" timeout: Span = Span::secs(600),
         /// Minimum time from the completion of a checkpoint to the next one. Default 0s.
+        #[schemars(extend("x-bare-unit" = "ms"))]
         "execution.checkpointing.min-pause" min_pause: Span = Span::ZERO,
         /// Maximum checkpoints in progress. Default 1.
         #[schemars(range(min = 1))]
@@ -71,12 +75,15 @@ table! {
         /// Interval at which partly filled buffers are sent. Default 0s, at once; Flink's default is
         /// 100ms.
         #[schemars(extend("x-names" = "execution.buffer-timeout.interval execution.buffer-timeout"))]
+        #[schemars(extend("x-bare-unit" = "ms"))]
         "execution.buffer-timeout.interval" buffer_timeout: Span = Span::ZERO,
         /// Interval between heartbeats, at least 200ms. Default 10s, or a fifth of a timeout of 10s
         /// or less.
+        #[schemars(extend("x-bare-unit" = "ms"))]
         "heartbeat.interval" heartbeat_interval: Option<Span> = None,
         /// Time without a heartbeat until a worker counts as lost, and cancels its subtasks. At least
         /// 1s. Default 50s.
+        #[schemars(extend("x-bare-unit" = "ms"))]
         "heartbeat.timeout" heartbeat_timeout: Span = Span::secs(50),
         /// Consecutive undeliverable heartbeats after which a worker counts as lost. -1 leaves that to
         /// the timeout. Default 2.
@@ -85,14 +92,17 @@ table! {
         /// Timeout of the calls that deploy a subtask, cancel it or trigger its checkpoint. At least
         /// 1s. Default 10s.
         #[schemars(extend("x-names" = "pekko.ask.timeout akka.ask.timeout"))]
+        #[schemars(extend("x-bare-unit" = "ms"))]
         "pekko.ask.timeout" rpc_timeout: Span = Span::secs(10),
         /// How a restarted coordinator recovers the job. Default "NONE": the job is gone.
         #[schemars(extend("x-names" = "high-availability.type high-availability"))]
         "high-availability.type" availability: Availability = Availability::None,
         /// Time for which ZooKeeper keeps a dead coordinator's leadership. At least 1s. Default 60s;
         /// a default ZooKeeper server grants at most 40s.
+        #[schemars(extend("x-bare-unit" = "ms"))]
         "high-availability.zookeeper.client.session-timeout" session_timeout: Span = Span::secs(60),
         /// Time for which Kubernetes keeps a dead coordinator's leadership. At least 1s. Default 15s.
+        #[schemars(extend("x-bare-unit" = "ms"))]
         "high-availability.kubernetes.leader-election.lease-duration" lease: Span = Span::secs(15),
         /// Which subtasks restart after a failure. Default "region".
         "jobmanager.execution.failover-strategy" failover: Failover = Failover::Region,
@@ -102,16 +112,21 @@ table! {
         /// Restarts until the job fails. Default 1.
         "restart-strategy.fixed-delay.attempts" fixed_attempts: u32 = 1,
         /// Delay before each restart. Default 1s.
+        #[schemars(extend("x-bare-unit" = "ms"))]
         "restart-strategy.fixed-delay.delay" fixed_delay: Span = Span::secs(1),
         /// Restarts within the interval until the job fails. Default 1.
         "restart-strategy.failure-rate.max-failures-per-interval" rate_failures: u32 = 1,
         /// Period over which failures are counted. Default 1m.
+        #[schemars(extend("x-bare-unit" = "ms"))]
         "restart-strategy.failure-rate.failure-rate-interval" rate_interval: Span = Span::secs(60),
         /// Delay before each restart. Default 1s.
+        #[schemars(extend("x-bare-unit" = "ms"))]
         "restart-strategy.failure-rate.delay" rate_delay: Span = Span::secs(1),
         /// Delay before the first restart. Default 1s.
+        #[schemars(extend("x-bare-unit" = "ms"))]
         "restart-strategy.exponential-delay.initial-backoff" initial_backoff: Span = Span::secs(1),
         /// Longest delay. Default 1m.
+        #[schemars(extend("x-bare-unit" = "ms"))]
         "restart-strategy.exponential-delay.max-backoff" max_backoff: Span = Span::secs(60),
         /// Factor by which the delay grows. Default 1.5.
         #[schemars(extend("x-range" = "above 1"))]
@@ -120,6 +135,7 @@ table! {
         #[schemars(range(min = 0, max = 1))]
         "restart-strategy.exponential-delay.jitter-factor" jitter: f64 = 0.1,
         /// Time without a failure after which the delay is reset. Default 1h.
+        #[schemars(extend("x-bare-unit" = "ms"))]
         "restart-strategy.exponential-delay.reset-backoff-threshold" reset: Span = Span::secs(3600),
         /// Restarts without a reset until the job fails. Default: unlimited.
         "restart-strategy.exponential-delay.attempts-before-reset-backoff" attempts: Option<u32> = None,
