@@ -42,7 +42,10 @@ fn the_reference_lists_every_key_of_every_protocol() {
         let heading = format!("`[{}]`", entry.name);
         let section = page.split("\n## ").find(|section| section.starts_with(&heading)).unwrap();
         for key in accepted_keys(entry, &[]) {
-            assert!(section.contains(&format!("\n| `{key}` |")), "{heading} lacks {key}");
+            // A table may be listed through its keys alone.
+            let is_listed =
+                ["` |", "."].iter().any(|end| section.contains(&format!("\n| `{key}{end}")));
+            assert!(is_listed, "{heading} lacks {key}");
             all.push(key);
         }
     }
@@ -103,8 +106,6 @@ fn integer_ranges_match_what_protocols_accept() {
                 range.split(' ').map(|word| word.parse::<i64>().or(Err(word))).collect();
             let (min, max) = match words[..] {
                 _ if key.contains("NAME") || key.contains("[]") => continue,
-                // A release accepted any value, so one that is no duration means the default.
-                _ if key.contains(".group.m") && key.ends_with(".session.timeout.ms") => continue,
                 // The table is shared with `kafka`; the pipeline page states this lower limit.
                 _ if key == "pipeline.broker.num.partitions" => (1, Some(1024)),
                 [Ok(min), Err("to"), Ok(max)] => (min, Some(max)),
@@ -114,12 +115,17 @@ fn integer_ranges_match_what_protocols_accept() {
             let cases = [(min - 1, false), (min, true), (max.unwrap_or(u32::MAX.into()), true)];
             for (value, is_valid) in cases.into_iter().chain(max.map(|max| (max + 1, false))) {
                 let request = Request { set: &[format!("{key}={value}")], ..Request::of("a.toml") };
-                let error = load_text(text.as_bytes(), &request, CATALOG).err();
+                let error = match load_text(text.as_bytes(), &request, CATALOG) {
+                    Err(report) => Some(report.to_string()),
+                    // A key that a release ignored cannot become an error.
+                    Ok(loaded) => Some(loaded.remarks.to_string()).filter(|warning| {
+                        ["its default applies", "unless it is a positive number"]
+                            .iter()
+                            .any(|words| !is_valid && warning.contains(words))
+                    }),
+                };
                 if error.is_none() != is_valid {
-                    wrong.push(format!(
-                        "{key}={value} ({range}): {:?}",
-                        error.map(|e| e.to_string())
-                    ));
+                    wrong.push(format!("{key}={value} ({range}): {error:?}"));
                 }
             }
             checked += 1;

@@ -146,7 +146,7 @@ fn invalid_settings_name_their_cause() {
         ("rpc_timeout=0s", "greater than zero"),
         ("backoff_multiplier=0.5", "between 1 and 1000"),
     ] {
-        let report = load(JOB, &[&format!("dataflow.{set}")]).err().expect(set);
+        let report = load(JOB, &[&format!("dataflow.{set}")]).expect_err(set);
         assert!(report.contains(message), "{report}");
     }
 }

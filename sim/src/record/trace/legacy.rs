@@ -173,6 +173,7 @@ fn faults(text: &str, numbers: &[u64]) -> Vec<Detail> {
     let last = from_end(0);
     let mut faults = vec![ColdStart, Pause, Resume, Clog, Unclog, MisdirectedWrite];
     faults.extend([BitRot(last), Wipe(last), ReadError(last)]);
+    faults.extend([NodeFault::Kill, NodeFault::Terminate, NodeFault::Stop, NodeFault::Freeze]);
     for is_torn in [true, false] {
         for (lost, kept) in [(from_end(1), last), (last, 0), (0, last), (0, 0)] {
             let writes = UnsyncedWrites { lost, kept, is_torn };
@@ -190,12 +191,12 @@ fn faults(text: &str, numbers: &[u64]) -> Vec<Detail> {
 }
 
 #[rustfmt::skip]
-const FAULT_TYPES: [FaultType; 19] = {
+const FAULT_TYPES: [FaultType; 20] = {
     use FaultType::*;
     [
         Partition, Loss, BurstLoss, Duplication, Corruption, Latency, Bandwidth, Clog, Swizzle,
         DiskStall, DiskSlow, DiskFull, WriteErrors, ReadErrors, SlowProcessor, CrashLoop,
-        ClockOffset, ClockDrift, ClockFreeze,
+        ClockOffset, ClockDrift, ClockFreeze, RollingRestart,
     ]
 };
 
