@@ -68,7 +68,8 @@ fn convert(
             Some(Ok(number)) => tree.data = Data::Scalar(number.into()),
             Some(Err(cause)) => {
                 let is_ignored = schema[LENIENT] == true;
-                findings.push(diagnose::unfit_duration(tree, path, &cause, is_ignored));
+                findings
+                    .push(diagnose::unfit_duration(tree, path, &cause, is_ignored).unreadable());
                 return false;
             }
             None => {}

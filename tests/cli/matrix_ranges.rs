@@ -15,4 +15,7 @@ fn a_wrong_range_gets_one_error() {
         assert_eq!(error.matches("error:").count(), 1, "{error}");
         assert_eq!(error.contains("needs a step"), needs_step, "{error}");
     }
+    let axis = "kafka.producer.linger.ms=1ms..3ms";
+    let error = place.run(&["run", "kafka/consumer-crash", "--matrix", axis]).exits(2).err;
+    assert!(error.contains("needs a step"), "{error}");
 }
