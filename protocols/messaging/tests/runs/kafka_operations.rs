@@ -113,6 +113,18 @@ fn a_reassignment_waits_for_its_new_broker() {
 }
 
 #[test]
+fn a_bound_on_a_reassignment_needs_one_that_finished() {
+    let settings = [
+        "cluster.brokers=4",
+        "expect=[{ metric.reassignment_ns = { max = '1h' } }]",
+        "kafka.reassign=[{ at = '5s', partition = 0, replicas = ['n4'] }]",
+    ];
+    assert_eq!(head("", &settings).verdict, Judgement::Pass);
+    assert_eq!(head("", &settings[..2]).verdict, Judgement::Inconclusive);
+    assert_eq!(head("{ at = '1s', stop = 'n4' }", &settings).verdict, Judgement::Inconclusive);
+}
+
+#[test]
 fn each_size_limit_rejects_records() {
     for limit in [
         "kafka.producer.max.request.size=150",

@@ -44,5 +44,10 @@ impl Moves {
         run.set_metric("partitions_reassigned", self.finished);
         run.set_metric("reassignments_pending", self.pending);
         run.set_metric("reassignment_ns", self.longest(SimTime::ZERO + run.elapsed()).0);
+        if self.pending > 0 {
+            run.lower_bound(&["reassignment_ns"], "a reassignment had not finished");
+        } else if self.finished == 0 {
+            run.unchecked(&["reassignment_ns"], "no partition was reassigned");
+        }
     }
 }
