@@ -6,6 +6,7 @@ use rehearsal::sim::plan::Watch;
 use rehearsal::sim::record::{Head, Judgement};
 
 use super::load;
+use crate::support::{bundled, run_expecting};
 
 /// A keyed count on two workers, with a checkpoint every 5 s.
 const JOB: &str = include_str!("../../cases/products/dataflow/kill-default-network.toml");
@@ -149,4 +150,17 @@ fn invalid_settings_name_their_cause() {
         let report = load(JOB, &[&format!("dataflow.{set}")]).expect_err(set);
         assert!(report.contains(message), "{report}");
     }
+}
+
+#[test]
+fn a_worker_registers_after_a_crash_has_lost_its_resource_id() {
+    let swarm = &bundled("streams/swarm", &[])[0];
+    for seed in [1087, 2670, 4903] {
+        run_expecting(Judgement::Pass, swarm, seed, "");
+    }
+}
+
+#[test]
+fn a_delayed_write_does_not_replace_a_newer_checkpoint() {
+    run_expecting(Judgement::Pass, &bundled("streams/swarm", &[])[0], 3388, "");
 }

@@ -278,7 +278,8 @@ impl Lease {
         if epoch != self.epoch {
             return;
         }
-        if self.known.complete != Some((checkpoint, savepoints)) {
+        // A delayed request must not bring back a checkpoint whose snapshots are discarded.
+        if self.known.complete.is_none_or(|(newest, _)| newest < checkpoint) {
             self.known.complete(checkpoint, savepoints, is_savepoint);
             fx.append(Kept::Complete { checkpoint, savepoints, is_savepoint });
         }

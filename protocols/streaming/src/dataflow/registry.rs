@@ -16,6 +16,13 @@ pub(super) struct Process {
     pub(super) life: u64,
 }
 
+impl Process {
+    /// Orders the processes of a node. Resource IDs do not: a crash can lose the record of one.
+    fn incarnation(self) -> u64 {
+        self.life & u64::from(u32::MAX)
+    }
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct Registration {
     last_heartbeat: LocalTime,
@@ -51,7 +58,7 @@ impl Registry {
 
     /// Whether another process has started on the same node.
     pub(super) fn is_superseded(&self, process: Process) -> bool {
-        self.newest(process.node).is_some_and(|newest| newest.life > process.life)
+        self.newest(process.node).is_some_and(|newest| newest.incarnation() > process.incarnation())
     }
 
     /// The registered processes that are not superseded.
