@@ -50,6 +50,11 @@ pub(super) fn vary(mut settings: Settings, rng: &mut Stream) -> Settings {
     streams.max_poll_records = pick(rng, &[None, Some(5)]);
     if rng.below(8) == 0 {
         streams.commit_interval = Some(Millis(0));
+        // Kafka Streams then commits after each record that takes time, and after each poll. With
+        // a cost or small polls, a backlog would take minutes to drain on a slow network.
+        if *engine == Engine::KafkaStreams {
+            (job.cost, streams.max_poll_records) = (Span::ZERO, None);
+        }
     }
     vary_flink(flink, is_exact, rng);
     settings
