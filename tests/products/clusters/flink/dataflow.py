@@ -6,7 +6,15 @@ from ..common.scenario import Scenario
 from ..common.table import Table
 from . import settings
 from .plan import LEADER, Input, Job, Layout, Operator, Plan, role_targets
-from .settings import CHECKPOINTING, SESSION_TIMEOUT, Keys, boolean, duration, integer, read_keys
+from .settings import (
+    CHECKPOINTING,
+    SESSION_TIMEOUT,
+    Keys,
+    boolean,
+    duration,
+    integer,
+    read_keys,
+)
 
 OPERATORS = "dataflow.operators"
 CLUSTER_KEYS: Keys = {

@@ -14,7 +14,13 @@ from ..common.scenario import Scenario
 from ..common.schedule import Schedule
 from . import dataflow, metrics, pipeline
 from .cluster import CLIENT, FLINK_SETTINGS, KAFKA_SETTINGS, FlinkCluster
-from .distribution import FLINK_ARTIFACTS, FLINK_VERSION, KAFKA_ARTIFACTS, ZOOKEEPER_ARTIFACTS, Distribution
+from .distribution import (
+    FLINK_ARTIFACTS,
+    FLINK_VERSION,
+    KAFKA_ARTIFACTS,
+    ZOOKEEPER_ARTIFACTS,
+    Distribution,
+)
 from .plan import BROKER, Plan
 from .submission import Submission
 from .warmup import create_archives, warm_up

@@ -5,7 +5,13 @@ import unittest
 from pathlib import Path
 
 from .history import History, last_election
-from .metrics import Record, count_lost, dataflow_metrics, longest_stall, pipeline_metrics
+from .metrics import (
+    Record,
+    count_lost,
+    dataflow_metrics,
+    longest_stall,
+    pipeline_metrics,
+)
 from .plan import UNBOUNDED, Input, Job, Operator
 
 MS = 1_000_000

@@ -7,7 +7,16 @@ from ..common.scenario import Scenario
 from ..common.table import Table
 from . import settings
 from .plan import BROKER, Input, Job, KafkaClients, Layout, Operator, Plan, role_targets
-from .settings import CHECKPOINTING, SESSION_TIMEOUT, Converter, boolean, duration, integer, number, one_of
+from .settings import (
+    CHECKPOINTING,
+    SESSION_TIMEOUT,
+    Converter,
+    boolean,
+    duration,
+    integer,
+    number,
+    one_of,
+)
 
 FLINK = "pipeline.flink."
 RESTART = "restart-strategy."
