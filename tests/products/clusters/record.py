@@ -13,5 +13,8 @@ if __name__ == "__main__":
         "kafka": "clusters.kafka.experiment",
         "dataflow": "clusters.flink.experiment",
         "pipeline": "clusters.flink.experiment",
+        "cassandra": "clusters.cassandra.experiment",
+        "hadoop": "clusters.hdfs.experiment",
+        "zookeeper": "clusters.zookeeper.experiment",
     }
     sys.exit(main(sys.argv[1:], PRODUCTS))

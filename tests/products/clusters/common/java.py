@@ -59,9 +59,9 @@ def fetch(cache: Path, artifacts: Sequence[str]) -> list[Path]:
     return sorted(folder.glob("*.jar"))
 
 
-def compile_jar(cache: Path, sources: Path, class_path: Sequence[Path]) -> Path:
-    """Compiles the Java files below a folder into a jar. Warnings about the code are errors."""
-    files = sorted(sources.rglob("*.java"))
+def compile_jar(cache: Path, sources: Path, class_path: Sequence[Path], *shared: Path) -> Path:
+    """Compiles the Java files below `sources` and the `shared` folders into a jar. Warnings are errors."""
+    files = sorted(file for folder in (sources, *shared) for file in folder.rglob("*.java"))
     jar = cache / f"classes-{digest(*(file.read_text() for file in files), *map(str, class_path))}.jar"
     if not jar.exists():
         with tempfile.TemporaryDirectory(dir=cache) as staging:
