@@ -1,9 +1,5 @@
-import java.io.FileOutputStream;
 import java.io.IOException;
-import java.io.OutputStream;
 import java.io.Reader;
-import java.io.UncheckedIOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -15,10 +11,9 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.locks.LockSupport;
 
-/** Makes one client's calls as `calls.py` planned them, and logs them. Times are nanoseconds since time zero. */
-final class CallDriver {
+/** Makes one client's calls as `calls.py` planned them, and logs them. */
+final class CallDriver extends ClientLog {
     /** The serial is unique among the scenario's clients, and above 0. */
     record Call(long serial, String kind, int key) {}
 
@@ -33,18 +28,15 @@ final class CallDriver {
     }
 
     private final Properties plan = new Properties();
-    private final OutputStream log;
     private final Random random;
     private final String[] kinds;
     private final double[] weights;
-    private volatile long zero;
 
-    /** The log is unbuffered, so that SIGKILL loses nothing. A restarted client appends to it. */
     CallDriver(String planFile, String logFile) throws IOException {
+        super(logFile);
         try (Reader reader = Files.newBufferedReader(Path.of(planFile))) {
             plan.load(reader);
         }
-        log = new FileOutputStream(logFile, true);
         random = new Random(number("seed"));
         kinds = words("kinds");
         weights = Arrays.stream(words("weights")).mapToDouble(Double::parseDouble).toArray();
@@ -63,29 +55,12 @@ final class CallDriver {
 
     /** Starts the workload in the background, and skips the arrivals before `from`, which is 0 except at a restart. */
     void start(long zeroNanoTime, long from, Operation operation) {
-        zero = zeroNanoTime;
-        write(from, "note", "started");
+        startClock(zeroNanoTime, from);
         background(() -> arrive(from, operation));
         AtomicLong count = new AtomicLong();
         for (int user = 0; user < number("users"); user++) {
             background(() -> thinkAndCall(count, operation));
         }
-    }
-
-    /** On Linux, all processes share this clock. */
-    long now() {
-        return System.nanoTime() - zero;
-    }
-
-    void sleepUntil(long time) {
-        while (now() < time) {
-            LockSupport.parkNanos(time - now());
-        }
-    }
-
-    /** Logs an event of the product's client. Use it only after `start`. */
-    void note(Object... words) {
-        write(now(), "note", words);
     }
 
     /** An open-loop call counts from its arrival, even if the process was frozen then. */
@@ -152,17 +127,5 @@ final class CallDriver {
 
     private String[] words(String key) {
         return plan.getProperty(key).isEmpty() ? new String[0] : plan.getProperty(key).split(" ");
-    }
-
-    private synchronized void write(long time, String event, Object... words) {
-        StringBuilder line = new StringBuilder().append(time).append(' ').append(event);
-        for (Object word : words) {
-            line.append(' ').append(word);
-        }
-        try {
-            log.write(line.append('\n').toString().getBytes(StandardCharsets.UTF_8));
-        } catch (IOException error) {
-            throw new UncheckedIOException(error);
-        }
     }
 }

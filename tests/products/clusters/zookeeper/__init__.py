@@ -1,0 +1,1 @@
+"""Records ZooKeeper ensembles and their Java clients."""

@@ -1,0 +1,44 @@
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.function.Consumer;
+import org.apache.zookeeper.WatchedEvent;
+import org.apache.zookeeper.Watcher.Event.KeeperState;
+import org.apache.zookeeper.ZooKeeper;
+
+/** A ZooKeeper handle that is replaced as soon as its session expires. */
+final class Session {
+    private final ClientLog log;
+    private final Consumer<KeeperState> listener;
+    private ZooKeeper handle;
+    private boolean isConnected;
+
+    Session(ClientLog log, Consumer<KeeperState> listener) {
+        this.log = log;
+        this.listener = listener;
+    }
+
+    synchronized void open() {
+        try {
+            handle = new ZooKeeper(System.getProperty("servers"), Integer.getInteger("sessionTimeout"), this::process);
+        } catch (IOException error) {
+            throw new UncheckedIOException(error);
+        }
+    }
+
+    synchronized ZooKeeper handle() {
+        return handle;
+    }
+
+    private synchronized void process(WatchedEvent event) {
+        KeeperState state = event.getState();
+        if (isConnected != (state == KeeperState.SyncConnected)) {
+            isConnected = !isConnected;
+            log.note(isConnected ? "connected" : "disconnected");
+        }
+        listener.accept(state);
+        if (state == KeeperState.Expired) {
+            log.note("expired");
+            open();
+        }
+    }
+}

@@ -1,0 +1,51 @@
+"""Translates a `zookeeper` scenario. Defaults are the simulator's."""
+
+from ..common.calls import CallPlan, nanoseconds
+from ..common.scenario import Scenario
+
+RELEASE = "3.9.3"
+SERVER_DEFAULTS = {"tickTime": 2000, "initLimit": 10, "syncLimit": 5}
+OPTIONAL_SERVER_SETTINGS = ("minSessionTimeout", "maxSessionTimeout")
+# The process of the clients that no fault names.
+SHARED = "shared-clients"
+
+
+class Plan:
+    def __init__(self, scenario: Scenario) -> None:
+        table = scenario.table
+        self.servers = scenario.nodes("servers", 3, "n")
+        self.clients = scenario.nodes("clients", 3)
+        self.contenders = scenario.nodes("contenders", 0)
+        if not self.servers:
+            raise table.refusal("cluster.servers", "must be at least 1")
+        self.roles = {"servers": self.servers, "clients": self.clients, "contenders": self.contenders}
+        scenario.check_targets(
+            [*self.roles, *self.servers, *self.clients, *self.contenders, "leader", "follower", "holder"]
+        )
+        given = [key for key in OPTIONAL_SERVER_SETTINGS if table.has(f"zookeeper.{key}")]
+        self.server_settings = {
+            key: table.integer(f"zookeeper.{key}", SERVER_DEFAULTS.get(key), minimum=1)
+            for key in (*SERVER_DEFAULTS, *given)
+        }
+        # The system properties of the client processes.
+        self.client_settings: dict[str, object] = {
+            "sessionTimeout": table.integer("zookeeper.sessionTimeout", 30_000, minimum=1),
+            "reads": table.choice("zookeeper.reads", ("local", "sync"), "local"),
+        }
+        if self.contenders:
+            self.client_settings |= {
+                "recipe": table.choice("zookeeper.recipe", ("lock", "election"), "lock"),
+                "holdTime": nanoseconds(table.duration("zookeeper.hold_time", 1)),
+                "writeInterval": nanoseconds(table.duration("zookeeper.write_interval", 0.1)),
+            }
+            if not self.client_settings["writeInterval"]:
+                raise table.refusal("zookeeper.write_interval", "must be above 0")
+        self.has_fencing = table.boolean("zookeeper.fencing", True)
+        kinds = ("get", "put", "cas", "append")
+        self.calls = CallPlan(scenario, self.clients, kinds, kinds[:2]) if table.has("workload") else None
+
+        named = {node for fault in scenario.faults for name in fault.names for node in self.roles.get(name, [name])}
+        # The clients and contenders of each process.
+        self.processes = {node: [node] for node in (*filter(named.__contains__, self.clients), *self.contenders)}
+        if shared := [client for client in self.clients if client not in named]:
+            self.processes[SHARED] = shared
