@@ -115,6 +115,7 @@ pub const WORLD_METRICS: &[&str] = &[
     "messages_sent",
     "messages_to_down",
     "messages_unroutable",
+    "operations_abandoned",
     "packets_retransmitted",
     "partitions",
     "pauses",

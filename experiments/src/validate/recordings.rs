@@ -10,7 +10,7 @@ use std::path::Path;
 use rehearsal_scenarios::{Loaded, Request, library, text};
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::Watch;
-use rehearsal_sim::record::ViolationKind;
+use rehearsal_sim::record::{Head, ViolationKind};
 use rehearsal_sim::sort::CompactSort;
 use serde::{Deserialize, Serialize};
 
@@ -223,7 +223,7 @@ pub fn compare(recordings: &[Recording], config: &Config) -> Result<Vec<Comparis
                 format!("{} violates {} with seed {seed}", clean(name), violation.property),
                 "`rehearsal run` explains the violation",
             )),
-            _ => Ok(head.metrics),
+            _ => Ok(figures(head)),
         }
     };
     let mut simulated = vec![Vec::new(); recordings.len()];
@@ -233,6 +233,24 @@ pub fn compare(recordings: &[Recording], config: &Config) -> Result<Vec<Comparis
         Ok(())
     })?;
     Ok(recordings.iter().zip(&simulated).map(|(one, runs)| one.compare(runs)).collect())
+}
+
+/// The metrics of a run, and the figures of its client calls.
+fn figures(head: Head) -> BTreeMap<Cow<'static, str>, i64> {
+    let Head { mut metrics, operations, latency_ns: latency, .. } = head;
+    let abandoned = metrics.get("operations_abandoned").map_or(0, |count| count.unsigned_abs());
+    let calls = [
+        ("calls_ok", operations.ok),
+        ("calls_failed", operations.failed + abandoned),
+        ("latency_p50_ns", latency.p50),
+        ("latency_p90_ns", latency.p90),
+        ("latency_p99_ns", latency.p99),
+        ("latency_max_ns", latency.max),
+    ];
+    for (name, value) in calls.into_iter().filter(|_| operations.called > 0) {
+        metrics.entry(name.into()).or_insert(i64::try_from(value).unwrap_or(i64::MAX));
+    }
+    metrics
 }
 
 impl Recording {

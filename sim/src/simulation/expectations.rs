@@ -72,8 +72,8 @@ impl<'a> dyn Engine<'a> + '_ {
         let is_about_results = match &expectation.expect {
             Expect::Violates(_) | Expect::LeadersAtMost(0) => false,
             Expect::Metric { name, min, .. } => {
-                let counts_faults =
-                    WORLD_METRICS.contains(&name.as_str()) && name != "unavailable_ns";
+                let counts_faults = WORLD_METRICS.contains(&name.as_str())
+                    && !matches!(name.as_str(), "unavailable_ns" | "operations_abandoned");
                 !counts_faults && min.is_none_or(|min| min <= 0)
             }
             _ => true,

@@ -121,6 +121,11 @@ impl Ledger {
         OperationCounts { called, ok, failed, unknown: called - ok - failed }
     }
 
+    /// The number of operations that ended with an unknown outcome.
+    pub(crate) fn abandoned(&self) -> u64 {
+        self.by_status[Status::Unknown as usize]
+    }
+
     /// When the last success was, and when the latest of all successes was called.
     pub(crate) fn last_successes(&self) -> (SimTime, Option<SimTime>) {
         (self.last_success, self.last_called_success)

@@ -51,6 +51,7 @@ impl<'a> dyn Engine<'a> + '_ {
             ("failover_ns", leadership.failover_ns),
             ("epochs_without_leader", leadership.epochs_without_leader),
             ("unavailable_ns", unavailable.0),
+            ("operations_abandoned", world.ledger.abandoned()),
             ("bug_evaluations", self.checker().bugs().evaluations()),
         ];
         let of_the_world = of_the_world

@@ -1,4 +1,4 @@
-//! The simulation against the recordings of real Kafka and Flink clusters. This needs no Java.
+//! The simulation against the recordings of real clusters. This needs no Java.
 
 use std::fmt::Write;
 use std::fs;
@@ -51,8 +51,8 @@ fn the_simulation_agrees_and_each_page_has_the_current_figures() {
     let output: Value = serde_json::from_str(&output).unwrap();
     let recordings = output["recordings"].as_array().unwrap();
     assert_eq!(recordings.len(), library::RECORDINGS.len());
-    for (protocol, page) in [("kafka", "kafka"), ("dataflow", "streams"), ("pipeline", "pipeline")]
-    {
+    for protocol in ["kafka", "dataflow", "pipeline", "cassandra", "hadoop", "zookeeper"] {
+        let page = if protocol == "dataflow" { "streams" } else { protocol };
         let mut table =
             "| Behaviour | Metric | Real | Ours | Version |\n|---|---|--:|--:|---|\n".to_owned();
         let mut reasons = String::new();
@@ -108,5 +108,22 @@ fn a_recording_of_your_own_is_compared_or_refused() {
         let (code, output, page) = validate(&args);
         assert!(code == expected && output.contains(message), "{metrics}: {output}");
         assert!(!page.contains("<b>") && !page.contains("<i>"));
+    }
+}
+
+#[test]
+fn timeouts_count_as_failed_calls_and_pending_calls_do_not() {
+    let folder = tempfile::tempdir().unwrap();
+    let scenario = folder.path().join("mine.toml");
+    let recording = json!({ "product": "Any", "runs": [{ "metrics": { "calls_failed": 0 } }] });
+    fs::write(scenario.with_extension("json"), recording.to_string()).unwrap();
+    for (timeout, expected) in [("1m", 0), ("100ms", 1)] {
+        let settings = format!(
+            "protocol = 'cassandra'\nduration = '1s'\ncassandra.client_timeout = '{timeout}'\n\
+             workload.rate = '20/s'\nfault = [{{ at = '500ms', freeze = 'servers', for = '5s' }}]"
+        );
+        fs::write(&scenario, settings).unwrap();
+        let (code, output, _) = validate(&[scenario.to_str().unwrap(), "--runs", "1"]);
+        assert_eq!(code, expected, "{output}");
     }
 }
