@@ -130,6 +130,12 @@ pub trait Message: Clone + Debug + Kinds + 'static {
         0
     }
 
+    /// Whether the message bypasses connections, like UDP beside TCP. A script still sends it on the
+    /// connection.
+    fn is_datagram(&self) -> bool {
+        false
+    }
+
     /// Adds the contents to the run's digest. Encode each field explicitly to keep the digest
     /// stable. By default, the digest covers only the message's time, link, kind, sequence number
     /// and size.

@@ -238,7 +238,7 @@ impl<P: State> Simulation<'_, P> {
         if self.world.faults.triggers.on_messages {
             self.engine().message_sent(at);
         }
-        if self.world.transport.is_some() {
+        if self.needs_connection(&body) {
             return self.put_aside(at, Fate::Undecided, body);
         }
         let world = &mut self.world;
@@ -248,6 +248,11 @@ impl<P: State> Simulation<'_, P> {
             return;
         }
         self.send_twice(at, drawn, body);
+    }
+
+    #[inline(always)]
+    pub(super) fn needs_connection(&self, body: &P::Message) -> bool {
+        self.world.transport.is_some() && (!body.is_datagram() || self.world.by_hand)
     }
 
     /// The network makes a copy of a message.

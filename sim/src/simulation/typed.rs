@@ -402,8 +402,9 @@ impl<P: State> Simulation<'_, P> {
         if place >= self.parcels.len() {
             self.parcels.resize_with(place + 1, || None);
         }
+        let needs_connection = self.needs_connection(&body);
         self.parcels[place] = Some(body);
-        if self.world.transport.is_some() {
+        if needs_connection {
             self.engine().send_on_connection(number);
         } else {
             self.engine().depart(number, fate);

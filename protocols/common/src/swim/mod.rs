@@ -28,6 +28,8 @@ pub trait Host {
     fn arm(&mut self, timer: Timer, after: Span);
     /// Reports that another member's status changed.
     fn changed(&mut self, node: NodeId, status: Status, incarnation: u32);
+    /// Reports that another member has left. This replaces the call of [`Host::changed`].
+    fn left(&mut self, _node: NodeId) {}
     /// Reports a probe's result at the end of its period.
     fn probed(&mut self, _target: NodeId, _is_acknowledged: bool) {}
 }
@@ -130,6 +132,7 @@ struct Member {
     status: Status,
     incarnation: u32,
     since: LocalTime,
+    has_left: bool,
 }
 
 /// One member's view of the group.
@@ -163,7 +166,8 @@ impl Swim {
         config: &Config,
         host: &mut dyn Host,
     ) -> Swim {
-        let member = Member { status: Status::Alive, incarnation: 0, since: host.now() };
+        let member =
+            Member { status: Status::Alive, incarnation: 0, since: host.now(), has_left: false };
         let swim = Swim {
             me,
             config: config.clone(),
@@ -186,6 +190,23 @@ impl Swim {
     /// The status of a member in this node's view.
     pub fn status(&self, node: NodeId) -> Status {
         self.members[node.index()].status
+    }
+
+    /// Whether a member is dead because it has left the group.
+    pub fn has_left(&self, node: NodeId) -> bool {
+        self.members[node.index()].has_left
+    }
+
+    /// Gossips this node's own status. A node leaves the group by announcing that it is dead.
+    pub fn announce(&mut self, status: Status, host: &mut dyn Host) {
+        let own = &mut self.members[self.me.index()];
+        (own.status, own.has_left) = (status, status == Status::Dead);
+        self.broadcast(self.claim(self.me), host);
+    }
+
+    /// Whether an update about this node is still waiting to be gossiped.
+    pub fn is_announcing(&self) -> bool {
+        self.queue.iter().any(|(_, update)| update.node == self.me)
     }
 
     /// Handles a message from another member.

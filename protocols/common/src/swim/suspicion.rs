@@ -36,11 +36,14 @@ impl Swim {
         self.has_joined = true;
     }
 
-    fn record(&mut self, Update { node, status, incarnation, .. }: Update, host: &mut dyn Host) {
-        if self.status(node) != status {
+    fn record(&mut self, Update { node, status, incarnation, from }: Update, host: &mut dyn Host) {
+        let has_left = status == Status::Dead && from == node;
+        if has_left {
+            host.left(node);
+        } else if self.status(node) != status {
             host.changed(node, status, incarnation);
         }
-        self.members[node.index()] = Member { status, incarnation, since: host.now() };
+        self.members[node.index()] = Member { status, incarnation, since: host.now(), has_left };
         self.accusations.retain(|accusation| accusation.node != node);
     }
 
