@@ -202,6 +202,7 @@ impl RoleInfo {
 /// | `extend("x-node" = true)` | rejects a string that names no node |
 /// | `extend("x-properties" = "log.dirs ssl.*")` | on a struct: loads `.properties` files, and ignores the listed settings with a warning |
 /// | `extend("x-requires" = { "policy": ["ewma"] })` | warns if the key is set and its sibling has none of these values; `true` stands for any value but false, zero or empty |
+/// | `extend("x-unsupported" = { "ttl": "is not modelled: use ..." })` | on the root struct: explains an unknown key or value of this name |
 /// | `extend("x-per-node" = true)` | warns if a count or a list exceeds the nodes of the first role |
 pub trait Config:
     Serialize + DeserializeOwned + JsonSchema + Default + Clone + Debug + Send + Sync + 'static
@@ -367,7 +368,8 @@ pub trait Protocol: Sized + Debug + 'static {
     fn step(&mut self, input: Input<Self>, fx: &mut Effects<'_, Self>);
 
     /// Handles a change in the current connection to `peer`. Like any input, the event queues while
-    /// the node is paused or busy. It is never called if connections are disabled.
+    /// the node is paused or busy. If connections are disabled, it is called only for
+    /// [`Uses::resets_on_kill`].
     fn connection(&mut self, _peer: NodeId, _event: ConnectionEvent, _fx: &mut Effects<'_, Self>) {}
 
     /// Handles the SIGTERM of a `stop` fault or a rolling restart. The node can hand over its work,

@@ -53,6 +53,7 @@ pub struct Uses {
     /// The values of `Standing::rank` that make a node the leader.
     pub(crate) leader_ranks: &'static [&'static str],
     has_linux_tcp: bool,
+    pub(crate) resets_on_kill: bool,
 }
 
 /// Roles after the 64th share a bit.
@@ -91,6 +92,13 @@ impl Uses {
     #[must_use]
     pub fn linux_tcp(self) -> Uses {
         Uses { has_linux_tcp: true, ..self }
+    }
+
+    /// Sends every node a [`Reset`](crate::protocol::ConnectionEvent::Reset) when a process is killed or
+    /// stopped, if connections are disabled. Use it where a datagram stands for a request over TCP.
+    #[must_use]
+    pub fn resets_on_kill(self) -> Uses {
+        Uses { resets_on_kill: true, ..self }
     }
 
     /// Tells users who configure an unused feature what to set instead.

@@ -34,6 +34,8 @@ pub(crate) enum Due {
     /// The sender of a copy hears that it was turned away, if it is in the same incarnation, with what
     /// is quoted of the message.
     Refused(Address, u64, u64),
+    /// Without connections, a reset from a killed peer reaches a node, if it is in this incarnation.
+    Reset { node: NodeId, peer: NodeId, incarnation: u64 },
     /// A fault that clogs nodes one by one begins with one of them, or ends.
     Swizzle { strike: u32, node: NodeId, clogs: bool },
     /// A node's disk finishes a sync.
@@ -94,7 +96,7 @@ impl Due {
             | Due::Served(id)
             | Due::Started(id)
             | Due::LoopTurns(_, id) => Some(*id),
-            Due::Swizzle { node, .. } => Some(*node),
+            Due::Swizzle { node, .. } | Due::Reset { node, .. } => Some(*node),
             Due::Refused(at, ..) => Some(at.from()),
             Due::Parcel(_)
             | Due::Wire(_)
@@ -113,6 +115,7 @@ impl Due {
             Due::Parcel(_) => "a message reaches a network hop",
             Due::Wire(_) => "a link has sent a message",
             Due::Retransmit(_) | Due::SocketTimeout(_) => "a connection timer fires",
+            Due::Reset { .. } => "a connection is reset",
             Due::Refused(..) => "a message was refused",
             Due::Swizzle { .. } => "a clog begins or ends",
             Due::Synced(_) => "a sync ends",

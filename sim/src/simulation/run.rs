@@ -206,6 +206,7 @@ impl<'a> dyn Engine<'a> + '_ {
             Due::Wire(number) => self.wire_sends(number),
             Due::Retransmit(socket) => self.retransmit_timer_fires(socket),
             Due::SocketTimeout(socket) => self.timeout_timer_fires(socket),
+            Due::Reset { node, peer, incarnation } => self.reset_arrives(node, peer, incarnation),
             Due::Refused(at, incarnation, quote) => self.refused(at, incarnation, quote),
             Due::Swizzle { strike, node, clogs } => self.swizzles(strike as usize, node, clogs),
             Due::Started(id) => self.started(id),

@@ -2,10 +2,11 @@
 
 use super::Struck;
 use crate::plan::Target;
-use crate::protocol::NodeId;
+use crate::protocol::{ConnectionEvent, NodeId};
 use crate::record::NodeFault;
 use crate::simulation::engine::Engine;
 use crate::simulation::event::Due;
+use crate::simulation::network::Address;
 use crate::simulation::world::Tag;
 use crate::time::Span;
 
@@ -36,6 +37,32 @@ impl<'a> dyn Engine<'a> + '_ {
         self.write_page_cache(id);
         self.end_process(id);
         self.bury(id);
+        let world = self.world();
+        if world.transport.is_none() && world.uses.is_some_and(|uses| uses.resets_on_kill) {
+            self.send_resets(id);
+        }
+    }
+
+    /// A reset travels like a refusal: it takes the link's latency, and only a partition drops it.
+    fn send_resets(&mut self, peer: NodeId) {
+        for node in self.all().into_iter().filter(|node| *node != peer) {
+            let link = Address::new(node, peer, 0, 0);
+            if let Some(at) = self.world().network.refusal(self.now(), link) {
+                let incarnation = self.node(node).incarnation();
+                self.schedule(at, Due::Reset { node, peer, incarnation });
+            }
+        }
+    }
+
+    pub(in crate::simulation) fn reset_arrives(
+        &mut self,
+        node: NodeId,
+        peer: NodeId,
+        incarnation: u64,
+    ) {
+        if self.node(node).is_up() && self.node(node).incarnation() == incarnation {
+            self.connection_event(node, peer, ConnectionEvent::Reset);
+        }
     }
 
     /// Records a signal, as the cause of what follows.
