@@ -9,6 +9,7 @@ mod misread;
 mod names;
 mod network;
 mod trouble;
+mod unsupported;
 mod validation;
 mod workload;
 
@@ -20,6 +21,7 @@ pub(crate) use misread::{misread, unknown_key, wrong_value};
 pub(crate) use names::*;
 pub(crate) use network::*;
 pub(crate) use trouble::*;
+pub(crate) use unsupported::unsupported;
 pub(crate) use validation::*;
 pub(crate) use workload::*;
 

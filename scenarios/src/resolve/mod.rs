@@ -236,7 +236,7 @@ fn configured(
     desk.peel(path, table, &[], |table| {
         (entry.configure)(table).map_err(|error| Complaint {
             path: Path::parse(&error.path).unwrap_or_default(),
-            message: error.message,
+            message: diagnose::unsupported(entry, &error.message).unwrap_or(error.message),
         })
     })
     .filter(|_| is_valid)
