@@ -26,6 +26,10 @@ impl Frame {
     pub(super) const fn datagram(message: Message) -> Frame {
         Frame { channel: 0, sequence: None, message }
     }
+
+    pub(super) fn is_reset(&self) -> bool {
+        self.channel == 0 && matches!(self.message, Message::Close)
+    }
 }
 
 impl fmt::Debug for Frame {
@@ -87,8 +91,7 @@ impl Channel {
     }
 
     pub(super) fn owns(&self, from: NodeId, frame: &Frame) -> bool {
-        let is_reset = frame.channel == 0 && matches!(frame.message, Message::Close);
-        self.is_open && from == self.peer && (frame.channel == self.id || is_reset)
+        self.is_open && from == self.peer && (frame.channel == self.id || frame.is_reset())
     }
 
     /// Unwraps a frame that this channel owns. Returns `Close` if it is out of sequence.
@@ -117,5 +120,11 @@ impl Channel {
     pub(super) fn close(&mut self, fx: &mut Fx<'_>) {
         self.send(Message::Close, fx);
         self.is_open = false;
+    }
+
+    /// Also closes the connection, so that the next socket does not inherit its retransmission backoff.
+    pub(super) fn hang_up(&mut self, fx: &mut Fx<'_>) {
+        self.close(fx);
+        fx.close(self.peer);
     }
 }

@@ -122,7 +122,10 @@ struct Lock {
 impl Lock {
     fn observe(&mut self, note: &Note<'_, Event>) -> Checked {
         let Note { node, event, .. } = *note;
-        if let Event::Released { session } | Event::SessionExpired { session } = event {
+        if let Event::Released { session }
+        | Event::SessionExpired { session }
+        | Event::SessionClosed { session } = event
+        {
             self.holder.take_if(|(holder, ..)| holder == session);
         }
         match *event {

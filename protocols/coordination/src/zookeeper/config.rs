@@ -5,14 +5,14 @@ use rehearsal_sim::protocol::{self, Remark};
 use rehearsal_sim::random::Stream;
 use rehearsal_sim::time::{Span, SpanRange};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, de};
 
 /// An election sends up to n³ messages.
 const MAX_SERVERS: u64 = 31;
 /// Every contender lists all the others.
 const MAX_CONTENDERS: u64 = 1000;
 
-/// Settings in camel case are those of ZooKeeper 3.8, with the values of its sample configuration.
+/// Settings in camel case are those of ZooKeeper 3.9, with the values of its sample configuration.
 /// The others describe the applications.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
@@ -23,21 +23,37 @@ pub(crate) struct Config {
     #[schemars(extend("x-unit" = "ms"))]
     tick_time: u32,
     /// Ticks allowed for followers to connect and synchronise with a leader.
-    #[serde(rename = "initLimit")]
+    #[serde(rename = "initLimit", deserialize_with = "ticks")]
     #[schemars(range(min = 1, max = 10_000))]
     init_limit: u32,
-    /// Ticks of silence after which a leader and a follower disconnect.
-    #[serde(rename = "syncLimit")]
+    /// Ticks after which a leader and a follower disconnect, if one is silent or a proposal is
+    /// unacknowledged.
+    #[serde(rename = "syncLimit", deserialize_with = "ticks")]
     #[schemars(range(min = 1, max = 10_000))]
     sync_limit: u32,
-    /// The session timeout that a client requests, in milliseconds. Servers grant 2 to 20 ticks. The
-    /// default is that of `zkCli.sh`.
+    /// The session timeout that a client requests, in milliseconds. Servers grant at least
+    /// `minSessionTimeout` and at most `maxSessionTimeout`. The default is that of `zkCli.sh`.
     #[serde(rename = "sessionTimeout")]
     #[schemars(range(min = 1, max = 72_000_000))]
     #[schemars(extend("x-unit" = "ms"))]
     session_timeout: u32,
-    /// The delay before a client tries the next server. The default is the Java client's.
+    /// The shortest session timeout that servers grant, in milliseconds. The default is 2 ticks.
+    #[serde(rename = "minSessionTimeout")]
+    #[schemars(range(min = 1, max = 72_000_000))]
+    #[schemars(extend("x-unit" = "ms"))]
+    min_session_timeout: Option<u32>,
+    /// The longest session timeout that servers grant, in milliseconds. The default is 20 ticks.
+    #[serde(rename = "maxSessionTimeout")]
+    #[schemars(range(min = 1, max = 72_000_000))]
+    #[schemars(extend("x-unit" = "ms"))]
+    max_session_timeout: Option<u32>,
+    /// Fast leader election.
+    fastleader: FastLeader,
+    /// The delay before a client tries the next server. The default is the Java client's, which also
+    /// waits 100 ms after each failure and 1 s after each round of the servers.
     pub(super) reconnect_delay: SpanRange,
+    /// Whether clients and contenders close their sessions on SIGTERM. Otherwise the sessions expire.
+    pub(super) close_on_stop: bool,
     /// How clients read.
     pub(super) reads: Reads,
     /// Whether clients watch key 0.
@@ -51,6 +67,44 @@ pub(crate) struct Config {
     pub(super) write_interval: Span,
     /// Whether the store rejects writes with a stale token. The token is the znode's sequence number.
     pub(super) fencing: bool,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+struct FastLeader {
+    /// The limit of the exponential backoff between a server's repeated votes, in milliseconds.
+    #[serde(rename = "maxNotificationInterval")]
+    #[schemars(range(min = 1, max = 3_600_000))]
+    #[schemars(extend("x-unit" = "ms"))]
+    max_notification_interval: u32,
+}
+
+impl Default for FastLeader {
+    fn default() -> FastLeader {
+        FastLeader { max_notification_interval: 60_000 }
+    }
+}
+
+/// Reads a number of ticks. An error names the unit.
+fn ticks<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u32, D::Error> {
+    struct Ticks;
+    impl de::Visitor<'_> for Ticks {
+        type Value = u32;
+
+        fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+            f.write_str("a number of ticks, each `tickTime` long")
+        }
+
+        fn visit_u64<E: de::Error>(self, count: u64) -> Result<u32, E> {
+            u32::try_from(count)
+                .map_err(|_| E::invalid_value(de::Unexpected::Unsigned(count), &self))
+        }
+
+        fn visit_i64<E: de::Error>(self, count: i64) -> Result<u32, E> {
+            u32::try_from(count).map_err(|_| E::invalid_value(de::Unexpected::Signed(count), &self))
+        }
+    }
+    deserializer.deserialize_u32(Ticks)
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -91,7 +145,11 @@ impl Default for Config {
             init_limit: 10,
             sync_limit: 5,
             session_timeout: 30_000,
+            min_session_timeout: None,
+            max_session_timeout: None,
+            fastleader: FastLeader::default(),
             reconnect_delay: (Span::ZERO..Span::secs(1)).into(),
+            close_on_stop: false,
             reads: Reads::Local,
             watch: Watch::Off,
             recipe: Recipe::Lock,
@@ -116,8 +174,44 @@ impl Config {
         Span::millis(self.session_timeout.into())
     }
 
+    fn session_limits(&self) -> (Span, Span) {
+        let limit =
+            |set: Option<u32>, ticks| set.map_or(self.tick() * ticks, |ms| Span::millis(ms.into()));
+        (limit(self.min_session_timeout, 2), limit(self.max_session_timeout, 20))
+    }
+
     pub(super) fn negotiate(&self, requested: Span) -> Span {
-        requested.clamp(self.tick() * 2, self.tick() * 20)
+        let (min, max) = self.session_limits();
+        requested.max(min).min(max)
+    }
+
+    pub(super) fn max_notification_interval(&self) -> Span {
+        Span::millis(self.fastleader.max_notification_interval.into())
+    }
+
+    fn review_session_timeout(&self) -> Option<Remark> {
+        let ((min, max), requested) = (self.session_limits(), self.requested_timeout());
+        let (lower, upper) = ("minSessionTimeout", "maxSessionTimeout");
+        if min > max {
+            let key = if self.min_session_timeout.is_some() { lower } else { upper };
+            let problem = format!(
+                "leaves no valid session timeout: the minimum is {min} and the maximum {max}"
+            );
+            let help = format!("set both `{lower}` and `{upper}`; they default to 2 and 20 ticks");
+            return Some(remark(true, key, &problem, &help));
+        }
+        let granted = self.negotiate(requested);
+        if granted == requested || self.session_timeout == Config::default().session_timeout {
+            return None;
+        }
+        let (side, key, ticks) =
+            if granted > requested { ("below", lower, 2) } else { ("above", upper, 20) };
+        let problem = format!(
+            "is {side} `{key}`, so servers grant {granted}; until then, clients use it for their \
+             connection timeout"
+        );
+        let help = format!("change it or `{key}`, which defaults to {ticks} ticks");
+        Some(remark(false, "sessionTimeout", &problem, &help))
     }
 }
 
@@ -135,6 +229,8 @@ impl protocol::Config for Config {
             ("initLimit", self.init_limit),
             ("syncLimit", self.sync_limit),
             ("sessionTimeout", self.session_timeout),
+            ("minSessionTimeout", self.min_session_timeout.unwrap_or(1)),
+            ("maxSessionTimeout", self.max_session_timeout.unwrap_or(1)),
         ] {
             if value == 0 {
                 return vec![remark(true, key, "cannot be zero", "use at least 1")];
@@ -149,19 +245,17 @@ impl protocol::Config for Config {
                 remarks.push(remark(true, key, "is too short", "use at least \"1ms\""));
             }
         }
-        let granted = self.negotiate(self.requested_timeout());
-        if granted != self.requested_timeout() && self.session_timeout != default.session_timeout {
-            let problem = format!(
-                "is outside 2 to 20 ticks, so servers grant {granted}; until then, clients use it \
-                 for their connection timeout"
-            );
-            let help = "change it or `tickTime`; both are in milliseconds";
-            remarks.push(remark(false, "sessionTimeout", &problem, help));
-        }
+        remarks.extend(self.review_session_timeout());
         if self.recipe == Recipe::Election && self.hold_time != default.hold_time {
             remarks.push(remark(false, "hold_time", "has no effect on an election", "remove it"));
         }
         remarks
+    }
+
+    fn review_nested(&self, _: Span) -> Vec<(String, Remark)> {
+        let zero = remark(true, "maxNotificationInterval", "cannot be zero", "use at least 1");
+        let is_zero = self.fastleader.max_notification_interval == 0;
+        Vec::from_iter(is_zero.then(|| ("fastleader".into(), zero)))
     }
 
     fn review_cluster(&self, counts: &[u32]) -> Vec<Remark> {
@@ -178,8 +272,10 @@ impl protocol::Config for Config {
         if contenders > 0 {
             remarks.extend(limits::required("cluster.stores", stores, "the lock protects a store"));
         }
+        let sessions = ("clients", clients + contenders);
         let (clients, contenders) = (("clients", clients), ("contenders", contenders));
         for (key, is_set, (role, count)) in [
+            ("close_on_stop", self.close_on_stop, sessions),
             ("reads", self.reads != default.reads, clients),
             ("watch", self.watch != default.watch, clients),
             ("recipe", self.recipe != default.recipe, contenders),
@@ -201,6 +297,7 @@ impl protocol::Config for Config {
 
     fn vary(self, random: &mut Stream, _: Span) -> Config {
         let session_timeout = self.tick_time * [4, 6, 10][random.index(3)];
-        Config { session_timeout, sync_limit: [2, 3, 5][random.index(3)], ..self }
+        let sync_limit = [2, 3, 5][random.index(3)];
+        Config { session_timeout, sync_limit, close_on_stop: random.below(2) == 0, ..self }
     }
 }

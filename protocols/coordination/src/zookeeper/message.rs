@@ -60,8 +60,10 @@ pub(crate) enum Query {
 pub(crate) enum Request {
     Update(Update),
     Query(Query),
-    /// Waits until the server has applied everything that the leader has proposed.
+    /// Waits until a follower has applied everything that the leader has proposed.
     Sync,
+    /// Asks the leader whether the session of a reconnecting client is alive.
+    Revalidate,
 }
 
 #[derive(Clone, Debug)]
@@ -154,6 +156,8 @@ pub(crate) enum Message {
     },
     Forward(Origin, Request),
     SyncPoint(Origin, Zxid),
+    /// The session's timeout, unless it has expired.
+    Revalidated(Origin, Option<Span>),
     Connect {
         session: Option<SessionId>,
         timeout: Span,
@@ -209,4 +213,5 @@ kinds!(Message {
     Close,
     Write,
     Written,
+    Revalidated,
 });

@@ -1,4 +1,4 @@
-//! Apache ZooKeeper 3.8 (Hunt et al., USENIX ATC 2010) and its atomic broadcast protocol, ZAB
+//! Apache ZooKeeper 3.9 (Hunt et al., USENIX ATC 2010) and its atomic broadcast protocol, ZAB
 //! (Junqueira, Reed and Serafini, DSN 2011).
 //!
 //! ```text
@@ -71,6 +71,9 @@ pub(crate) enum Timer {
     KeepAlive,
     Write,
     Release,
+    CleanUp,
+    FollowerTimeout(NodeId),
+    LogFlushed,
 }
 kinds!(Timer {
     ResendVote,
@@ -83,6 +86,9 @@ kinds!(Timer {
     KeepAlive,
     Write,
     Release,
+    CleanUp,
+    FollowerTimeout,
+    LogFlushed,
 });
 
 #[derive(Clone, Copy, Debug)]
@@ -107,6 +113,8 @@ pub(crate) enum Event {
     Acquired { session: SessionId },
     Released { session: SessionId },
     Wrote { writer: NodeId, token: u64 },
+    SessionClosed { session: SessionId },
+    SessionLost,
 }
 kinds!(Event {
     BecameLeader,
@@ -118,6 +126,8 @@ kinds!(Event {
     Acquired,
     Released,
     Wrote,
+    SessionClosed,
+    SessionLost,
 });
 
 #[derive(Debug)]
@@ -149,6 +159,7 @@ impl Protocol for ZooKeeper {
         "elections",
         "entries_appended",
         "sessions_expired",
+        "sessions_lost",
         "disconnects",
         "watch_events",
         "updates_missed",
@@ -177,7 +188,8 @@ impl Protocol for ZooKeeper {
             Uses::default()
                 .on(Feature::Disk, &[Role::Server, Role::Store])
                 .with(Feature::Keys)
-                .leader(&["leader"]),
+                .leader(&["leader"])
+                .linux_tcp(),
         )
     }
 
@@ -202,7 +214,31 @@ impl Protocol for ZooKeeper {
 
     fn connection(&mut self, peer: NodeId, event: ConnectionEvent, fx: &mut Fx<'_>) {
         if event != ConnectionEvent::Established {
-            self.step(Input::Message { from: peer, body: channel::Frame::RESET }, fx);
+            return self.step(Input::Message { from: peer, body: channel::Frame::RESET }, fx);
+        }
+        match self {
+            Self::Server(server) => server.connected(peer, fx),
+            Self::Client(client) => client.session.accepted(peer, fx),
+            Self::Contender(contender) => contender.session.accepted(peer, fx),
+            Self::Store(_) => {}
+        }
+    }
+
+    /// A server has no shutdown hook, so a leader does not hand over.
+    fn stop(&mut self, fx: &mut Fx<'_>) {
+        match self {
+            Self::Client(client) => client.session.stop(fx),
+            Self::Contender(contender) => contender.stop(fx),
+            Self::Server(_) | Self::Store(_) => fx.exit("SIGTERM"),
+        }
+    }
+
+    fn is_healthy(&self) -> bool {
+        match self {
+            Self::Server(server) => server.is_serving(),
+            Self::Client(client) => client.session.is_connected(),
+            Self::Contender(contender) => contender.session.is_connected(),
+            Self::Store(_) => true,
         }
     }
 

@@ -1,5 +1,6 @@
 //! The application that runs the workload's operations and watches a key.
 
+mod hosts;
 mod recipe;
 mod session;
 
@@ -9,6 +10,7 @@ use rehearsal_protocols_common::kv::Operation;
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::Input;
+use rehearsal_sim::service::Outcome;
 use rehearsal_sim::view::View;
 
 pub(super) use self::recipe::Contender;
@@ -23,8 +25,8 @@ const WATCHED_KEY: u64 = 0;
 
 #[derive(Debug)]
 pub(crate) struct Client {
-    session: Session,
-    /// Calls that wait for a connection.
+    pub(super) session: Session,
+    /// Calls that wait for a connection. They fail if the next attempt does.
     unsent: Vec<(CallId, Operation)>,
     wants_watch: bool,
     is_watching: bool,
@@ -54,7 +56,10 @@ impl Client {
                     self.call(call, operation, fx);
                 }
             }
-            Some(SessionEvent::Expired) => self.is_watching = false,
+            Some(event @ (SessionEvent::Disconnected | SessionEvent::Expired)) => {
+                self.is_watching &= matches!(event, SessionEvent::Disconnected);
+                self.unsent.drain(..).for_each(|(call, _)| fx.reply(call, Outcome::Failed));
+            }
             Some(SessionEvent::Watch(_)) => {
                 self.is_watching = false;
                 self.wants_watch = fx.config().watch == Watch::Repeat;
@@ -79,7 +84,10 @@ impl Client {
     }
 
     fn call(&mut self, call: CallId, operation: Operation, fx: &mut Fx<'_>) {
-        if !self.session.is_connected {
+        if self.session.is_closing {
+            return fx.reply(call, Outcome::Failed);
+        }
+        if !self.session.wake(fx) {
             return self.unsent.push((call, operation));
         }
         let request = match (operation, fx.config().reads) {

@@ -27,7 +27,7 @@ enum State {
 
 #[derive(Debug)]
 pub(crate) struct Contender {
-    session: Session,
+    pub(crate) session: Session,
     state: State,
     /// The contender's znode, after `Creating`. Its sequence number is the fencing token.
     own: Child,
@@ -64,6 +64,11 @@ impl Contender {
         }
     }
 
+    pub(crate) fn stop(&mut self, fx: &mut Fx<'_>) {
+        self.state = State::Creating;
+        self.session.stop(fx);
+    }
+
     fn on_event(&mut self, event: SessionEvent, fx: &mut Fx<'_>) {
         match (event, self.state) {
             (SessionEvent::Expired, _) => self.state = State::Creating,
@@ -73,8 +78,9 @@ impl Contender {
                 self.state = State::Waiting;
                 fx.note(Event::Released { session: self.own.session });
             }
-            // An unanswered create may have succeeded.
+            // An unanswered create may have succeeded, or may be about to.
             (SessionEvent::Connected, State::Creating) => {
+                self.session.send(Request::Sync, None, fx);
                 mutant!(
                     fx,
                     Bug::CreateRetriedBlindly,
@@ -82,7 +88,10 @@ impl Contender {
                     self.update(Update::Create, fx)
                 );
             }
-            (SessionEvent::Connected, State::Waiting | State::Releasing) => self.list(fx),
+            (SessionEvent::Connected, State::Waiting | State::Releasing) => {
+                self.session.send(Request::Sync, None, fx);
+                self.list(fx);
+            }
             // The predecessor may have been a waiter whose session expired.
             (SessionEvent::Watch(Path::Lock(_)), State::Waiting) => {
                 mutant!(fx, Bug::LockNotRechecked, self.list(fx), self.acquire(fx));

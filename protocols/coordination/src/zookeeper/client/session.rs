@@ -1,4 +1,4 @@
-//! The client library: keeps a session alive and moves it between servers.
+//! The Java client library (`ClientCnxn`): keeps a session alive and moves it between servers.
 
 use std::collections::VecDeque;
 use std::mem;
@@ -9,10 +9,14 @@ use rehearsal_sim::service::Outcome;
 use rehearsal_sim::time::{LocalTime, Span};
 use rehearsal_sim::view::View;
 
+use super::hosts::Hosts;
 use crate::zookeeper::channel::Channel;
-use crate::zookeeper::message::{Message, Query, Request, Response, SessionId, Zxid};
+use crate::zookeeper::message::{Message, Query, Request, Response, SessionId, Update, Zxid};
 use crate::zookeeper::tree::Path;
-use crate::zookeeper::{Event, Fx, Role, Timer, ZooKeeper};
+use crate::zookeeper::{Event, Fx, Timer, ZooKeeper};
+
+/// The sleep between closing a socket and failing its requests (`ClientCnxnSocketNIO.cleanup`).
+const CLEANUP_DELAY: Span = Span::millis(100);
 
 pub(super) enum SessionEvent {
     Connected,
@@ -24,12 +28,23 @@ pub(super) enum SessionEvent {
     Watch(Path),
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum State {
+    Sleeping,
+    Connecting,
+    Connected,
+    CleaningUp,
+    /// The client has given up the session without reaching a server.
+    Expiring,
+}
+
 #[derive(Debug)]
-pub(super) struct Session {
+pub(crate) struct Session {
     pub(super) id: Option<SessionId>,
-    pub(super) is_connected: bool,
-    /// Shuffled once, then tried in rotation.
-    servers: Vec<NodeId>,
+    state: State,
+    /// The application has called `close`, and exits when that returns.
+    pub(super) is_closing: bool,
+    hosts: Hosts,
     channel: Channel,
     timeout: Span,
     last_seen: Zxid,
@@ -41,16 +56,12 @@ pub(super) struct Session {
 
 impl Session {
     pub(super) fn new(fx: &mut Fx<'_>) -> Session {
-        let mut servers = Vec::new();
-        for server in fx.all(Role::Server) {
-            let index = fx.pick(servers.len() as u64 + 1);
-            servers.insert(usize::try_from(index).unwrap_or(0), server);
-        }
         fx.arm(Timer::Connect, Span::ZERO);
         Session {
             id: None,
-            is_connected: false,
-            servers,
+            state: State::Sleeping,
+            is_closing: false,
+            hosts: Hosts::new(fx),
             channel: Channel::closed(fx.me()),
             timeout: fx.config().requested_timeout(),
             last_seen: Zxid::default(),
@@ -61,9 +72,22 @@ impl Session {
         }
     }
 
+    pub(crate) fn is_connected(&self) -> bool {
+        self.state == State::Connected
+    }
+
+    /// Checks the timeouts, as the library does before it sends a request, and returns whether it can
+    /// send. The timer may be overdue after a freeze.
+    pub(super) fn wake(&mut self, fx: &mut Fx<'_>) -> bool {
+        if matches!(self.state, State::Connecting | State::Connected) {
+            self.check_timeouts(fx);
+        }
+        self.is_connected()
+    }
+
     /// Sends a request whose response completes `call`. Does nothing while disconnected.
     pub(super) fn send(&mut self, request: Request, call: Option<CallId>, fx: &mut Fx<'_>) {
-        if self.is_connected {
+        if self.is_connected() {
             self.last_xid += 1;
             self.last_sent = fx.now();
             self.pending.push_back((request, call));
@@ -75,45 +99,79 @@ impl Session {
         self.send(Request::Query(query), None, fx);
     }
 
+    /// Handles SIGTERM. `close` waits for the current connection attempt, but not for another.
+    pub(crate) fn stop(&mut self, fx: &mut Fx<'_>) {
+        self.is_closing = true;
+        if fx.config().close_on_stop {
+            self.send(Request::Update(Update::CloseSession), None, fx);
+        } else {
+            fx.exit("SIGTERM");
+        }
+    }
+
     pub(super) fn step(
         &mut self,
         input: Input<ZooKeeper>,
         fx: &mut Fx<'_>,
     ) -> Option<SessionEvent> {
         match input {
-            Input::Timer(Timer::Connect) => {
-                self.servers.rotate_left(1);
-                let timeout = fx.config().requested_timeout();
-                let greeting =
-                    Message::Connect { session: self.id, timeout, last_seen: self.last_seen };
-                self.channel.connect(self.servers[0], greeting, fx);
-                fx.arm(Timer::KeepAlive, Span(self.timeout.0 / self.servers.len() as u64));
-                None
-            }
+            Input::Timer(Timer::Connect) => self.connect(fx),
             Input::Timer(Timer::KeepAlive) => self.keep_alive(fx),
-            Input::Message { from, body } if self.channel.owns(from, &body) => {
-                self.last_received = fx.now();
-                let message = self.channel.receive(body, fx);
-                self.receive(message, fx)
+            Input::Timer(Timer::CleanUp) if self.state == State::Expiring => {
+                return self.end(SessionEvent::Expired, fx);
             }
-            _ => None,
+            Input::Timer(Timer::CleanUp) => return self.end(SessionEvent::Disconnected, fx),
+            Input::Message { from, body } if self.channel.owns(from, &body) => {
+                // Without simulated connections, a reply is the only sign of a TCP handshake.
+                if !body.is_reset() {
+                    self.accepted(from, fx);
+                }
+                let message = self.channel.receive(body, fx);
+                return self.receive(message, fx);
+            }
+            _ => {}
+        }
+        None
+    }
+
+    fn connect(&mut self, fx: &mut Fx<'_>) {
+        (self.state, self.last_sent) = (State::Connecting, fx.now());
+        if self.check_timeouts(fx) {
+            let timeout = fx.config().requested_timeout();
+            let greeting =
+                Message::Connect { session: self.id, timeout, last_seen: self.last_seen };
+            self.channel.connect(self.hosts.current(), greeting, fx);
+            fx.arm(Timer::KeepAlive, self.connect_timeout());
+        }
+    }
+
+    /// A TCP handshake counts as contact, even if the server is frozen or has no quorum.
+    pub(crate) fn accepted(&mut self, server: NodeId, fx: &Fx<'_>) {
+        if self.state == State::Connecting && server == self.channel.peer {
+            (self.last_sent, self.last_received) = (fx.now(), fx.now());
+            self.hosts.has_connected = true;
         }
     }
 
     fn receive(&mut self, message: Message, fx: &mut Fx<'_>) -> Option<SessionEvent> {
-        Some(match message {
+        if let Message::Close = message {
+            self.disconnect(State::CleaningUp, fx);
+            return None;
+        }
+        self.last_received = fx.now();
+        let event = match message {
             Message::Connected { session, timeout } => {
-                (self.id, self.timeout, self.is_connected) = (Some(session), timeout, true);
-                // The ID is a zxid, and a server that lacks it would report the session as expired.
-                self.last_seen = self.last_seen.max(session);
-                self.last_sent = fx.now();
+                (self.id, self.timeout, self.state) = (Some(session), timeout, State::Connected);
+                self.hosts.established();
                 self.keep_alive(fx);
+                if self.is_closing {
+                    self.stop(fx);
+                }
                 SessionEvent::Connected
             }
             Message::Expired => {
-                self.id = None;
-                self.disconnect(fx);
-                SessionEvent::Expired
+                self.disconnect(State::Expiring, fx);
+                return self.end(SessionEvent::Expired, fx);
             }
             Message::Response { xid, zxid, response } => {
                 fx.note(Event::Response { session: self.id?, xid, zxid });
@@ -130,28 +188,62 @@ impl Session {
                 fx.count("watch_events", 1);
                 SessionEvent::Watch(path)
             }
-            Message::Close => self.disconnect(fx),
             _ => return None,
-        })
+        };
+        (!self.is_closing).then_some(event)
     }
 
-    /// Pings after a third of the timeout, and leaves a server that is silent for two thirds.
-    fn keep_alive(&mut self, fx: &mut Fx<'_>) -> Option<SessionEvent> {
-        let (third, silence) = (Span(self.timeout.0 / 3), fx.now().since(self.last_received));
-        if !self.is_connected || silence >= third * 2 {
-            return Some(self.disconnect(fx));
-        }
-        if fx.now().since(self.last_sent) >= third {
-            self.query(Query::Ping, fx);
-        }
-        let until_ping = third - fx.now().since(self.last_sent);
-        fx.arm(Timer::KeepAlive, until_ping.min(third * 2 - silence));
-        None
+    fn connect_timeout(&self) -> Span {
+        Span(self.timeout.0 / self.hosts.count())
     }
 
-    fn disconnect(&mut self, fx: &mut Fx<'_>) -> SessionEvent {
-        fx.count("disconnects", mem::take(&mut self.is_connected).into());
-        self.channel.close(fx);
+    /// The time until the client leaves its server: two thirds of the timeout, once connected.
+    fn patience(&self, now: LocalTime) -> Span {
+        let (limit, since) = if self.is_connected() {
+            (Span(self.timeout.0 / 3 * 2), self.last_received)
+        } else {
+            (self.connect_timeout(), self.last_sent)
+        };
+        limit - now.since(since).min(limit)
+    }
+
+    /// Returns whether the socket stays open. The client considers its session expired after four
+    /// thirds of the timeout without contact.
+    fn check_timeouts(&mut self, fx: &mut Fx<'_>) -> bool {
+        if fx.now().since(self.last_received) >= Span(self.timeout.0 / 3 * 4) {
+            self.disconnect(State::Expiring, fx);
+        } else if self.patience(fx.now()) == Span::ZERO {
+            self.disconnect(State::CleaningUp, fx);
+        }
+        matches!(self.state, State::Connecting | State::Connected)
+    }
+
+    /// Pings after a third of the timeout without a request.
+    fn keep_alive(&mut self, fx: &mut Fx<'_>) {
+        if !self.check_timeouts(fx) {
+            return;
+        }
+        let (third, mut wait) = (Span(self.timeout.0 / 3), self.patience(fx.now()));
+        if self.is_connected() {
+            if fx.now().since(self.last_sent) >= third {
+                self.query(Query::Ping, fx);
+            }
+            wait = wait.min(third - fx.now().since(self.last_sent));
+        }
+        fx.arm(Timer::KeepAlive, wait);
+    }
+
+    fn disconnect(&mut self, next: State, fx: &mut Fx<'_>) {
+        fx.count("disconnects", (mem::replace(&mut self.state, next) == State::Connected).into());
+        self.channel.hang_up(fx);
+        fx.disarm(Timer::KeepAlive);
+        // A send thread that terminates cleans up a second time.
+        fx.arm(Timer::CleanUp, CLEANUP_DELAY * if next == State::Expiring { 2 } else { 1 });
+    }
+
+    /// Fails the unanswered requests, and prepares the next connection.
+    fn end(&mut self, event: SessionEvent, fx: &mut Fx<'_>) -> Option<SessionEvent> {
+        fx.disarm(Timer::CleanUp);
         for pending in self.pending.drain(..) {
             match pending {
                 (Request::Update(_), Some(call)) => fx.reply(call, Outcome::Unknown),
@@ -159,16 +251,29 @@ impl Session {
                 (_, None) => {}
             }
         }
-        fx.disarm(Timer::KeepAlive);
-        fx.arm(Timer::Connect, fx.config().reconnect_delay);
-        SessionEvent::Disconnected
+        if self.is_closing {
+            fx.exit("the session is closed");
+            return None;
+        }
+        if let SessionEvent::Expired = event {
+            // The application creates a new handle. Its sockets must have higher IDs.
+            fx.note(Event::SessionLost);
+            fx.count("sessions_lost", 1);
+            let channel = mem::replace(&mut self.channel, Channel::closed(fx.me()));
+            *self = Session { channel, ..Session::new(fx) };
+        } else {
+            self.state = State::Sleeping;
+            let delay = self.hosts.advance(fx);
+            fx.arm(Timer::Connect, delay);
+        }
+        Some(event)
     }
 
     pub(super) fn view(&self, view: &mut View) {
         if let Some(id) = self.id {
             view.field("session", format_args!("{id:?}"));
         }
-        if self.is_connected {
+        if self.is_connected() {
             view.field("server", format_args!("{:?}", self.channel.peer));
         }
         view.field("last zxid", format_args!("{:?}", self.last_seen));

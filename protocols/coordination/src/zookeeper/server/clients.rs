@@ -29,7 +29,7 @@ pub(super) struct Clients {
     connections: Vec<Connection>,
     watches: Vec<(Path, NodeId)>,
     /// Each `sync` completes when its zxid is applied.
-    syncs: VecDeque<(Origin, Zxid)>,
+    syncs: Vec<(Origin, Zxid)>,
 }
 
 impl Clients {
@@ -41,7 +41,7 @@ impl Clients {
             queue: VecDeque::new(),
         };
         let connections = nodes.map(closed).collect();
-        Clients { is_serving: false, connections, watches: Vec::new(), syncs: VecDeque::new() }
+        Clients { is_serving: false, connections, watches: Vec::new(), syncs: Vec::new() }
     }
 
     pub(super) fn stop_serving(&mut self, fx: &mut Fx<'_>) {
@@ -72,7 +72,7 @@ impl Clients {
                 connection.queue.clear();
                 self.watches.retain(|(_, watcher)| *watcher != client);
                 let create = Update::CreateSession { timeout: fx.config().negotiate(timeout) };
-                if session.is_some() { Request::Sync } else { Request::Update(create) }
+                if session.is_some() { Request::Revalidate } else { Request::Update(create) }
             }
             Message::Request { xid, request } => {
                 let is_query = matches!(request, Request::Query(_));
@@ -99,7 +99,11 @@ impl Clients {
         });
         if let Update::CloseSession = txn.update {
             let session = txn.origin.session;
-            fx.note(Event::SessionExpired { session });
+            fx.note(if fx.role_of(txn.origin.client) == Role::Server {
+                Event::SessionExpired { session }
+            } else {
+                Event::SessionClosed { session }
+            });
             for connection in self.connections.iter_mut().filter(|one| one.session == session) {
                 connection.channel.close(fx);
             }
@@ -109,33 +113,46 @@ impl Clients {
     }
 
     pub(super) fn sync(&mut self, origin: Origin, zxid: Zxid, tree: &mut Tree, fx: &mut Fx<'_>) {
-        self.syncs.push_back((origin, zxid));
+        self.syncs.push((origin, zxid));
         self.complete_syncs(tree, fx);
     }
 
     fn complete_syncs(&mut self, tree: &mut Tree, fx: &mut Fx<'_>) {
-        while let Some(&(origin, _)) = self.syncs.front().filter(|(_, zxid)| *zxid <= tree.zxid) {
-            self.syncs.pop_front();
+        while let Some(index) = self.syncs.iter().position(|(_, zxid)| *zxid <= tree.zxid) {
+            let (origin, _) = self.syncs.remove(index);
             self.complete(origin, Response::Done, tree, fx);
         }
     }
 
+    fn open(&mut self, origin: Origin) -> Option<&mut Connection> {
+        let connection = &mut self.connections[origin.client.index()];
+        (connection.channel.is_open && connection.channel.id == origin.channel)
+            .then_some(connection)
+    }
+
     /// Answers the oldest request or the handshake of `origin`, if it is connected to this server.
     fn complete(&mut self, origin: Origin, response: Response, tree: &mut Tree, fx: &mut Fx<'_>) {
-        let Connection { channel, session, queue } = &mut self.connections[origin.client.index()];
-        if !channel.is_open || channel.id != origin.channel {
-            return;
-        }
-        if let Some((xid, _)) = queue.pop_front() {
-            channel.send(Message::Response { xid, zxid: tree.zxid, response }, fx);
-            return self.answer_queries(origin.client, tree, fx);
-        }
+        let Some(Connection { channel, session, queue }) = self.open(origin) else { return };
         if let Response::SessionCreated(id) = response {
             *session = id;
+            self.finish_handshake(origin, tree.sessions.get(&id).copied(), fx);
+        } else if let Some((xid, _)) = queue.pop_front() {
+            channel.send(Message::Response { xid, zxid: tree.zxid, response }, fx);
+            self.answer_queries(origin.client, tree, fx);
         }
-        let connected =
-            |timeout: &Span| Message::Connected { session: *session, timeout: *timeout };
-        channel.send(tree.sessions.get(session).map_or(Message::Expired, connected), fx);
+    }
+
+    /// Grants a session's timeout, or reports that the session has expired.
+    pub(super) fn finish_handshake(
+        &mut self,
+        origin: Origin,
+        timeout: Option<Span>,
+        fx: &mut Fx<'_>,
+    ) {
+        if let Some(Connection { channel, session, .. }) = self.open(origin) {
+            let connected = |timeout| Message::Connected { session: *session, timeout };
+            channel.send(timeout.map_or(Message::Expired, connected), fx);
+        }
     }
 
     fn answer_queries(&mut self, client: NodeId, tree: &mut Tree, fx: &mut Fx<'_>) {

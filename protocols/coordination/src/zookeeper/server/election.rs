@@ -16,7 +16,7 @@ const FINALIZE_WAIT: Span = Span::millis(200);
 pub(super) struct Election {
     own_vote: Vote,
     current: Notification,
-    /// The latest notification from each other server.
+    /// The latest notification from each other server, if it is of this round or no longer looking.
     received: Vec<Option<Notification>>,
     resend_after: Span,
     is_finalizing: bool,
@@ -44,58 +44,102 @@ impl Election {
         (!self.current.is_looking).then_some(self.current.vote.leader)
     }
 
+    /// Servers of an established ensemble report its epoch, whichever round they joined in.
+    pub(super) fn established(&mut self, epoch: u32) {
+        self.current.vote.epoch = epoch;
+    }
+
     pub(super) fn on_timer(&mut self, timer: Timer, fx: &mut Fx<'_>) {
         match timer {
             Timer::FinalizeVote if self.is_finalizing => self.current.is_looking = false,
             Timer::ResendVote if !self.is_finalizing => {
-                let longest = fx.config().tick().max(FINALIZE_WAIT);
+                let longest = fx.config().max_notification_interval();
                 self.resend_after = (self.resend_after * 2).min(longest);
                 self.broadcast(fx);
+                self.count_votes(fx);
             }
             _ => {}
         }
     }
 
+    /// `QuorumCnxManager` repeats its last message on a new connection.
+    pub(super) fn connected(&self, peer: NodeId, fx: &mut Fx<'_>) {
+        if self.current.is_looking {
+            self.notify(peer, fx);
+        }
+    }
+
     pub(super) fn receive(&mut self, from: NodeId, theirs: Notification, fx: &mut Fx<'_>) {
         let ours = self.current;
-        if theirs.is_looking && (!ours.is_looking || theirs.round < ours.round) {
-            fx.send(from, Frame::datagram(Message::Notification(ours)));
+        let is_outdated = theirs.is_looking && theirs.round < ours.round;
+        if is_outdated || (theirs.is_looking && !ours.is_looking) {
+            self.notify(from, fx);
         }
         if !ours.is_looking {
             return;
         }
+        // While finalizing, any other notification is discarded and restarts the wait.
+        if self.is_finalizing && theirs.vote <= ours.vote {
+            return fx.arm(Timer::FinalizeVote, FINALIZE_WAIT);
+        }
+        self.is_finalizing = false;
+        fx.arm(Timer::ResendVote, self.resend_after);
+        if is_outdated {
+            return;
+        }
         self.received[from.index()] = Some(theirs);
-        if theirs.is_looking && (theirs.round, theirs.vote) > (ours.round, ours.vote) {
+        if !theirs.is_looking {
+            return self.join(theirs, fx);
+        }
+        if (theirs.round, theirs.vote) > (ours.round, ours.vote) {
             self.current = Notification { vote: theirs.vote.max(self.own_vote), ..theirs };
-            self.is_finalizing = false;
             self.broadcast(fx);
         }
-        // Join an existing quorum only if its leader confirms that it leads.
-        let leader = self.received[theirs.vote.leader.index()];
-        match leader.filter(|leader| !leader.is_looking && leader.vote == theirs.vote) {
-            Some(leader) if self.has_quorum(leader) => self.current = leader,
-            _ => self.count_votes(fx),
+        self.count_votes(fx);
+    }
+
+    /// Accepts the result of a finished election if a quorum reports it, including its leader.
+    fn join(&mut self, result: Notification, fx: &Fx<'_>) {
+        let (ours, leader) = (self.current, result.vote.leader);
+        let agrees = |other: &Notification| {
+            if other.is_looking {
+                (other.round, other.vote) == (result.round, result.vote)
+            } else {
+                (other.vote.leader, other.vote.epoch) == (leader, result.vote.epoch)
+            }
+        };
+        let is_confirmed = if leader == fx.me() {
+            result.round == ours.round
+        } else {
+            self.received[leader.index()]
+                .is_some_and(|it| !it.is_looking && it.vote.leader == leader)
+        };
+        if is_confirmed && self.has_quorum(&agrees) {
+            self.current = result;
         }
     }
 
-    /// Whether this server and those that agree with `proposal` are a majority.
-    fn has_quorum(&self, proposal: Notification) -> bool {
-        let agrees =
-            |other: &&Notification| (other.round, other.vote) == (proposal.round, proposal.vote);
-        1 + self.received.iter().flatten().filter(agrees).count() > self.received.len() / 2
+    fn has_quorum(&self, agrees: &dyn Fn(&Notification) -> bool) -> bool {
+        let all = self.received.iter().flatten().chain([&self.current]);
+        all.filter(|one| agrees(one)).count() > self.received.len() / 2
     }
 
     fn count_votes(&mut self, fx: &mut Fx<'_>) {
-        if !self.is_finalizing && self.has_quorum(self.current) {
+        let ours = self.current;
+        if self.has_quorum(&|other| (other.round, other.vote) == (ours.round, ours.vote)) {
             self.is_finalizing = true;
             fx.arm(Timer::FinalizeVote, FINALIZE_WAIT);
         }
     }
 
+    fn notify(&self, peer: NodeId, fx: &mut Fx<'_>) {
+        fx.send(peer, Frame::datagram(Message::Notification(self.current)));
+    }
+
     fn broadcast(&self, fx: &mut Fx<'_>) {
         let me = fx.me();
         for peer in fx.all(Role::Server).filter(|peer| *peer != me) {
-            fx.send(peer, Frame::datagram(Message::Notification(self.current)));
+            self.notify(peer, fx);
         }
         fx.arm(Timer::ResendVote, self.resend_after);
     }

@@ -21,6 +21,8 @@ const JOIN_DELAY: Span = Span::millis(100);
 pub(super) struct Follower {
     attempts_left: u32,
     last_received: LocalTime,
+    /// From NEWLEADER on, `syncLimit` applies instead of `initLimit`.
+    is_synchronised: bool,
     /// The sessions that sent a request since the last ping, sorted.
     active_sessions: Vec<SessionId>,
 }
@@ -30,6 +32,7 @@ impl Follower {
         let mut follower = Follower {
             attempts_left: JOIN_ATTEMPTS,
             last_received: fx.now(),
+            is_synchronised: false,
             active_sessions: Vec::new(),
         };
         follower.join(leader, replica, fx);
@@ -51,10 +54,13 @@ impl Follower {
         fx: &mut Fx<'_>,
     ) -> Next {
         let silence = fx.now().since(self.last_received);
-        let timeout = fx.config().peer_timeout(replica.clients.is_serving);
+        let timeout = fx.config().peer_timeout(self.is_synchronised);
         match timer {
             Timer::JoinLeader => self.join(replica.leader.peer, replica, fx),
-            Timer::LeaderTimeout if silence >= timeout => return REELECT,
+            Timer::LeaderTimeout if silence >= timeout => {
+                replica.leader.hang_up(fx);
+                return REELECT;
+            }
             Timer::LeaderTimeout => fx.arm(timer, timeout - silence),
             _ => {}
         }
@@ -84,6 +90,8 @@ impl Follower {
             }
             Message::NewLeader(diff) => {
                 replica.adopt(&diff, fx);
+                self.is_synchronised = true;
+                fx.arm(Timer::LeaderTimeout, fx.config().peer_timeout(true));
                 let (ack, leader) = (Message::AckNewLeader(replica.last()), &mut replica.leader);
                 mutant!(
                     fx,
@@ -95,7 +103,6 @@ impl Follower {
             Message::UpToDate(zxid) => {
                 replica.commit(zxid, fx);
                 replica.clients.is_serving = true;
-                fx.arm(Timer::LeaderTimeout, fx.config().peer_timeout(true));
             }
             Message::Proposal(txn) => {
                 replica.log(Record::Transaction(txn), fx);
@@ -104,6 +111,9 @@ impl Follower {
             Message::Commit(zxid) => replica.commit(zxid, fx),
             Message::SyncPoint(origin, zxid) => {
                 replica.clients.sync(origin, zxid, &mut replica.tree, fx);
+            }
+            Message::Revalidated(origin, timeout) => {
+                replica.clients.finish_handshake(origin, timeout, fx);
             }
             Message::Ping => {
                 let active_sessions = mem::take(&mut self.active_sessions);

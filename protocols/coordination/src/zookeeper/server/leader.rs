@@ -7,6 +7,7 @@ use rehearsal_sim::time::{LocalTime, Span};
 
 use super::replica::Replica;
 use super::sessions::SessionTracker;
+use super::sync_limit::SyncLimitCheck;
 use super::{Next, REELECT, STAY};
 use crate::zookeeper::channel::Frame;
 use crate::zookeeper::message::{Message, Origin, Request, Transaction, Update, Zxid};
@@ -49,11 +50,13 @@ impl Progress {
 #[derive(Debug)]
 pub(super) struct Leader {
     phase: Phase,
-    elected: LocalTime,
+    /// The leader pings twice per tick, and checks its quorum every second time.
+    is_check_due: bool,
     /// The last proposal. Its epoch is final after `CollectEpochs`.
     zxid: Zxid,
     progress: Vec<Progress>,
     last_received: Vec<LocalTime>,
+    sync_limits: Vec<SyncLimitCheck>,
     sessions: SessionTracker,
     plot_lane: Arc<str>,
 }
@@ -63,17 +66,27 @@ impl Leader {
         let servers = replica.followers.len();
         let mut leader = Leader {
             phase: Phase::CollectEpochs,
-            elected: fx.now(),
+            is_check_due: false,
             zxid: Zxid { epoch: replica.accepted_epoch + 1, counter: 0 },
             progress: vec![Progress::Absent; servers],
             last_received: vec![fx.now(); servers],
+            sync_limits: vec![SyncLimitCheck::default(); servers],
             sessions: SessionTracker::default(),
             plot_lane: "leader".into(),
         };
         leader.progress[fx.me().index()] = Progress::Connected;
+        leader.enter(Phase::CollectEpochs, fx);
         leader.advance(replica, fx);
-        fx.arm(Timer::PingFollowers, Span(fx.config().tick().0 / 2));
         leader
+    }
+
+    /// Each phase of the handshake has `initLimit` ticks.
+    fn enter(&mut self, phase: Phase, fx: &mut Fx<'_>) {
+        self.phase = phase;
+        let config = fx.config();
+        let half_tick = Span(config.tick().0 / 2);
+        let wait = if phase == Phase::Broadcast { half_tick } else { config.peer_timeout(false) };
+        fx.arm(Timer::PingFollowers, wait);
     }
 
     pub(super) fn receive(
@@ -94,15 +107,19 @@ impl Leader {
                     return REELECT;
                 }
                 *progress = Progress::Connected;
+                self.sync_limits[from.index()] = SyncLimitCheck::default();
+                fx.arm(Timer::FollowerTimeout(from), fx.config().peer_timeout(false));
                 self.advance(replica, fx);
             }
             Message::AckEpoch { current_epoch, last, is_first }
                 if *progress == Progress::EpochSent =>
             {
                 if (current_epoch, last) > (replica.current_epoch, replica.last()) {
-                    return REELECT;
+                    replica.followers[from.index()].close(fx);
+                    *progress = Progress::Absent;
+                } else {
+                    *progress = Progress::EpochAcked { last, is_first };
                 }
-                *progress = Progress::EpochAcked { last, is_first };
                 self.advance(replica, fx);
             }
             Message::AckNewLeader(zxid) | Message::Ack(zxid) => {
@@ -110,7 +127,9 @@ impl Leader {
             }
             Message::Forward(origin, request) => self.submit(from, origin, request, replica, fx),
             Message::Pong { active_sessions } => {
-                active_sessions.iter().for_each(|session| self.sessions.touch(*session, fx.now()));
+                for session in active_sessions {
+                    self.sessions.touch(session, fx.now());
+                }
             }
             _ => {}
         }
@@ -125,19 +144,19 @@ impl Leader {
     fn advance(&mut self, replica: &mut Replica, fx: &mut Fx<'_>) {
         let (epoch, last, me) = (self.zxid.epoch, replica.last(), fx.me());
         if self.phase == Phase::CollectEpochs && self.has_quorum(|one| one == Progress::Connected) {
-            self.phase = Phase::ProposeEpoch;
+            self.enter(Phase::ProposeEpoch, fx);
             replica.log(Record::AcceptedEpoch(epoch), fx);
             self.progress[me.index()] = Progress::EpochAcked { last, is_first: true };
         }
         let has_promised = |one| matches!(one, Progress::EpochAcked { is_first: true, .. });
         if self.phase == Phase::ProposeEpoch && self.has_quorum(has_promised) {
-            self.phase = Phase::Synchronise;
+            self.enter(Phase::Synchronise, fx);
             replica.log(Record::CurrentEpoch(epoch), fx);
             self.progress[me.index()] = Progress::HistorySent;
             fx.send_synced(me, Frame::datagram(Message::Logged { epoch, zxid: last }));
         }
         if self.phase == Phase::Synchronise && self.has_quorum(|one| one.acked().is_some()) {
-            self.phase = Phase::Broadcast;
+            self.enter(Phase::Broadcast, fx);
             fx.note(Event::BecameLeader { epoch });
             fx.count("elections", 1);
             replica.commit(last, fx);
@@ -147,7 +166,9 @@ impl Leader {
                 self.sessions.add(*session, *timeout, fx.now());
             }
             // Expiry ticks follow the JVM's monotonic clock, whose origin is arbitrary.
-            fx.arm(Timer::ExpireSessions, Span::ZERO..fx.config().tick());
+            let wait = Span(fx.pick(fx.config().tick().0));
+            self.sessions.next_expiry = fx.now() + wait;
+            fx.arm(Timer::ExpireSessions, wait);
         }
         self.continue_handshakes(replica, fx);
     }
@@ -183,10 +204,12 @@ impl Leader {
         replica: &mut Replica,
         fx: &mut Fx<'_>,
     ) {
+        self.sync_limits[from.index()].acknowledged(zxid);
         match &mut self.progress[from.index()] {
             Progress::Active(acked) => *acked = zxid.max(*acked),
             progress @ Progress::HistorySent => {
                 *progress = Progress::HistoryAcked(zxid);
+                fx.arm(Timer::FollowerTimeout(from), fx.config().peer_timeout(true));
                 self.advance(replica, fx);
             }
             _ => return,
@@ -212,27 +235,42 @@ impl Leader {
         replica: &mut Replica,
         fx: &mut Fx<'_>,
     ) {
-        if !self.sessions.admit(origin, fx.now()) {
+        if !self.sessions.admit(origin) {
             return fx.count("session_moved", 1);
         }
-        let last = replica.last();
-        match request {
-            Request::Query(_) => {}
-            Request::Update(update) => self.propose(origin, update, replica, fx),
-            Request::Sync if server == fx.me() => {
-                replica.clients.sync(origin, last, &mut replica.tree, fx);
+        // A follower reports the activity of its clients when it answers a ping.
+        let is_local = server == fx.me();
+        let touches = is_local || matches!(request, Request::Revalidate);
+        let timeout = touches.then(|| self.sessions.touch(origin.session, fx.now())).flatten();
+        let reply = match request {
+            Request::Query(_) => return,
+            Request::Update(update) => return self.propose(origin, update, replica, fx),
+            // The leader's own clients wait only for their session's proposals.
+            Request::Sync if is_local => {
+                let zxid = replica.last_outstanding(origin.session).unwrap_or_default();
+                return replica.clients.sync(origin, zxid, &mut replica.tree, fx);
             }
-            Request::Sync => {
-                replica.followers[server.index()].send(Message::SyncPoint(origin, last), fx);
+            Request::Revalidate if is_local => {
+                return replica.clients.finish_handshake(origin, timeout, fx);
             }
-        }
+            Request::Sync => Message::SyncPoint(origin, replica.last()),
+            Request::Revalidate => Message::Revalidated(origin, timeout),
+        };
+        replica.followers[server.index()].send(reply, fx);
     }
 
     fn propose(&mut self, origin: Origin, update: Update, replica: &mut Replica, fx: &mut Fx<'_>) {
         self.zxid.counter += 1;
         let zxid = self.zxid;
-        if let Update::CreateSession { timeout } = update {
-            self.sessions.add(zxid, timeout, fx.now());
+        match update {
+            Update::CreateSession { timeout } => self.sessions.add(zxid, timeout, fx.now()),
+            Update::CloseSession => self.sessions.remove(origin.session),
+            _ => {}
+        }
+        for (check, progress) in self.sync_limits.iter_mut().zip(&self.progress) {
+            if let Progress::Active(_) = progress {
+                check.proposed(zxid, fx.now());
+            }
         }
         let txn = Transaction { zxid, origin, update };
         self.broadcast(&Message::Proposal(txn), replica, fx);
@@ -257,37 +295,55 @@ impl Leader {
         fx: &mut Fx<'_>,
     ) -> Next {
         match timer {
-            Timer::PingFollowers => return self.ping(replica, fx),
-            Timer::ExpireSessions if self.phase == Phase::Broadcast => {
-                for session in self.sessions.expire(fx.now()) {
-                    let origin = Origin { session, client: fx.me(), channel: 0 };
-                    self.propose(origin, Update::CloseSession, replica, fx);
+            Timer::PingFollowers if self.phase == Phase::Broadcast => {
+                return self.ping(replica, fx);
+            }
+            Timer::PingFollowers => return REELECT,
+            Timer::FollowerTimeout(peer) if replica.followers[peer.index()].is_open => {
+                let timeout =
+                    fx.config().peer_timeout(self.progress[peer.index()].acked().is_some());
+                let silence = fx.now().since(self.last_received[peer.index()]);
+                if silence < timeout {
+                    fx.arm(timer, timeout - silence);
+                } else {
+                    replica.followers[peer.index()].hang_up(fx);
+                    self.progress[peer.index()] = Progress::Absent;
                 }
-                fx.arm(timer, fx.config().tick());
+            }
+            Timer::ExpireSessions if self.phase == Phase::Broadcast => {
+                fx.arm(timer, self.sessions.next_expiry.since(fx.now()));
             }
             _ => {}
         }
         STAY
     }
 
-    /// Disconnects silent followers, and steps down without a quorum.
+    /// Runs before every input: after a freeze, the tracker's thread does not wait for queued requests.
+    pub(super) fn expire_sessions(&mut self, replica: &mut Replica, fx: &mut Fx<'_>) {
+        if self.phase == Phase::Broadcast && fx.now() >= self.sessions.next_expiry {
+            for session in self.sessions.expire(fx.now(), fx.config().tick()) {
+                let origin = Origin { session, client: fx.me(), channel: 0 };
+                self.propose(origin, Update::CloseSession, replica, fx);
+            }
+        }
+    }
+
+    /// Steps down without a quorum, and disconnects the followers that are slow to acknowledge.
     fn ping(&mut self, replica: &mut Replica, fx: &mut Fx<'_>) -> Next {
+        if self.is_check_due && !self.has_quorum(|one| one != Progress::Absent) {
+            return REELECT;
+        }
+        self.is_check_due = !self.is_check_due;
         for (peer, channel) in replica.followers.iter_mut().enumerate() {
-            let timeout =
-                fx.config().peer_timeout(matches!(self.progress[peer], Progress::Active(_)));
-            if channel.is_open && fx.now().since(self.last_received[peer]) > timeout {
+            let limit = fx.config().peer_timeout(true);
+            if channel.is_open && self.sync_limits[peer].is_exceeded(limit, fx.now()) {
                 channel.close(fx);
                 self.progress[peer] = Progress::Absent;
             }
         }
         self.broadcast(&Message::Ping, replica, fx);
         fx.arm(Timer::PingFollowers, Span(fx.config().tick().0 / 2));
-        let is_viable = if self.phase == Phase::Broadcast {
-            fx.max_level_of(&self.plot_lane, "Sessions", replica.tree.sessions.len() as u64);
-            self.has_quorum(Progress::has_history)
-        } else {
-            fx.now().since(self.elected) < fx.config().peer_timeout(false)
-        };
-        if is_viable { STAY } else { REELECT }
+        fx.max_level_of(&self.plot_lane, "Sessions", replica.tree.sessions.len() as u64);
+        STAY
     }
 }

@@ -6,11 +6,13 @@ mod follower;
 mod leader;
 mod replica;
 mod sessions;
+mod sync_limit;
 
 use std::ops::ControlFlow;
 
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::{Input, NodeId, Standing};
+use rehearsal_sim::time::Span;
 use rehearsal_sim::view::View;
 
 use self::election::Election;
@@ -32,6 +34,8 @@ enum State {
     Looking,
     Following(Follower),
     Leading(Leader),
+    /// Waiting for the log to be flushed. The election still reports the old result.
+    ShuttingDown,
 }
 
 #[derive(Debug)]
@@ -49,6 +53,9 @@ impl Server {
     }
 
     pub(super) fn step(&mut self, input: Input<ZooKeeper>, fx: &mut Fx<'_>) {
+        if let State::Leading(leader) = &mut self.state {
+            leader.expire_sessions(&mut self.replica, fx);
+        }
         let next = match input {
             Input::Message { from, body } if fx.role_of(from) == Role::Server => {
                 self.on_peer(from, body, fx)
@@ -64,8 +71,10 @@ impl Server {
             let replica = &mut self.replica;
             replica.disconnect(fx);
             mutant!(fx, Bug::UncommittedStateKept, (), replica.commit(replica.last(), fx));
-            self.state = State::Looking;
-            self.election = Election::start(self.election.round() + 1, replica.vote(fx.me()), fx);
+            self.state = State::ShuttingDown;
+            fx.arm_synced(Timer::LogFlushed, Span::ZERO);
+        } else if self.is_serving() {
+            self.election.established(self.replica.current_epoch);
         } else if let (State::Looking, Some(winner)) = (&self.state, self.election.winner()) {
             self.state = if winner == fx.me() {
                 State::Leading(Leader::new(&mut self.replica, fx))
@@ -83,7 +92,25 @@ impl Server {
                 self.election.on_timer(timer, fx);
                 STAY
             }
+            State::ShuttingDown => {
+                if timer == Timer::LogFlushed {
+                    let vote = self.replica.vote(fx.me());
+                    self.election = Election::start(self.election.round() + 1, vote, fx);
+                    self.state = State::Looking;
+                }
+                STAY
+            }
         }
+    }
+
+    pub(super) fn connected(&self, peer: NodeId, fx: &mut Fx<'_>) {
+        if fx.role_of(peer) == Role::Server {
+            self.election.connected(peer, fx);
+        }
+    }
+
+    pub(super) fn is_serving(&self) -> bool {
+        self.replica.clients.is_serving
     }
 
     fn on_peer(&mut self, from: NodeId, frame: Frame, fx: &mut Fx<'_>) -> Next {
@@ -118,14 +145,14 @@ impl Server {
         match &mut self.state {
             State::Following(follower) => follower.submit(origin, request, replica, fx),
             State::Leading(leader) => leader.submit(fx.me(), origin, request, replica, fx),
-            State::Looking => {}
+            State::Looking | State::ShuttingDown => {}
         }
     }
 
     pub(super) fn status(&self) -> Standing {
         let rank = match self.state {
-            State::Looking => "looking",
-            _ if !self.replica.clients.is_serving => "syncing",
+            State::Looking | State::ShuttingDown => "looking",
+            _ if !self.is_serving() => "syncing",
             State::Following(_) => "follower",
             State::Leading(_) => "leader",
         };

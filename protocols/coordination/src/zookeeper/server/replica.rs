@@ -6,7 +6,7 @@ use rehearsal_sim::protocol::NodeId;
 use super::clients::Clients;
 use crate::zookeeper::bugs::Bug;
 use crate::zookeeper::channel::Channel;
-use crate::zookeeper::message::{Diff, Transaction, Vote, Zxid};
+use crate::zookeeper::message::{Diff, SessionId, Transaction, Vote, Zxid};
 use crate::zookeeper::tree::Tree;
 use crate::zookeeper::{Event, Fx, Record, Role};
 
@@ -64,6 +64,12 @@ impl Replica {
 
     pub(super) fn outstanding(&self) -> usize {
         self.history.len().saturating_sub(self.applied)
+    }
+
+    /// The last proposal of a session that is not applied yet.
+    pub(super) fn last_outstanding(&self, session: SessionId) -> Option<Zxid> {
+        let mut outstanding = self.history.iter().skip(self.applied);
+        outstanding.rfind(|txn| txn.origin.session == session).map(|txn| txn.zxid)
     }
 
     pub(super) fn vote(&self, me: NodeId) -> Vote {

@@ -16,6 +16,8 @@ struct Session {
 pub(super) struct SessionTracker {
     /// Sorted by ID, which is the order of creation.
     sessions: Vec<Session>,
+    /// Sessions expire in buckets, one per tick.
+    pub(super) next_expiry: LocalTime,
 }
 
 impl SessionTracker {
@@ -23,30 +25,36 @@ impl SessionTracker {
         self.sessions.push(Session { id, timeout, last_active: now, newest_channel: 0 });
     }
 
+    pub(super) fn remove(&mut self, id: SessionId) {
+        self.sessions.retain(|session| session.id != id);
+    }
+
     fn find(&mut self, id: SessionId) -> Option<&mut Session> {
         let index = self.sessions.binary_search_by_key(&id, |session| session.id).ok()?;
         Some(&mut self.sessions[index])
     }
 
-    pub(super) fn touch(&mut self, id: SessionId, now: LocalTime) {
-        if let Some(session) = self.find(id) {
-            session.last_active = now;
-        }
+    /// Renews a session, and returns its timeout unless it has expired.
+    pub(super) fn touch(&mut self, id: SessionId, now: LocalTime) -> Option<Span> {
+        let session = self.find(id)?;
+        session.last_active = now;
+        Some(session.timeout)
     }
 
-    /// Touches a request's session. Returns false if the client has reconnected since, because the
-    /// request would take effect after later ones.
-    pub(super) fn admit(&mut self, origin: Origin, now: LocalTime) -> bool {
+    /// Returns false if the client has reconnected since it sent a request, because the request would
+    /// take effect after later ones.
+    pub(super) fn admit(&mut self, origin: Origin) -> bool {
         self.find(origin.session).is_none_or(|session| {
-            session.last_active = now;
             session.newest_channel = session.newest_channel.max(origin.channel);
             session.newest_channel == origin.channel
         })
     }
 
-    /// Removes and returns the sessions that have timed out.
-    pub(super) fn expire(&mut self, now: LocalTime) -> Vec<SessionId> {
-        let is_expired = |session: &mut Session| now.since(session.last_active) > session.timeout;
+    /// Removes and returns the sessions of the buckets that are due. At least one must be.
+    pub(super) fn expire(&mut self, now: LocalTime, tick: Span) -> Vec<SessionId> {
+        let bucket = self.next_expiry + tick * (now.since(self.next_expiry).0 / tick.0);
+        self.next_expiry = bucket + tick;
+        let is_expired = |session: &mut Session| session.last_active + session.timeout < bucket;
         self.sessions.extract_if(.., is_expired).map(|session| session.id).collect()
     }
 }
