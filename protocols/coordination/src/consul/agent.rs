@@ -1,40 +1,23 @@
 //! A client agent. It checks its local apps, keeps their catalog entries current, and relays requests.
 
-use rehearsal_protocols_common::session::Session;
-use rehearsal_protocols_common::swim::Swim;
-use rehearsal_sim::history::CallId;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::{Input, NodeId};
 use rehearsal_sim::service::Outcome;
-use rehearsal_sim::time::{LocalTime, Span};
+use rehearsal_sim::time::Span;
 use rehearsal_sim::view::View;
 
 use super::bugs::Bug;
-use super::leader::QUERY_WAIT;
-use super::message::{HttpId, RaftMessage};
-use super::server::Rpc;
+use super::message::RaftMessage;
+use super::rpc::{Call, Caller, Calls};
+use super::serf::Serf;
 use super::state::{Instance, Request, Response};
-use super::{Consul, Event, Fx, Message, Role, Timer, assigned, assignments, serf};
+use super::{Consul, Event, Fx, Message, Role, Timer, assigned, assignments};
 
 const ANTI_ENTROPY_INTERVAL: Span = Span::secs(60);
-/// Attempts per `rpc_hold_timeout`, after Consul's `jitterFraction`.
-const ATTEMPTS: u64 = 16;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Caller {
-    Workload(CallId),
-    App(NodeId, HttpId),
-    /// The registration of the local service with this index.
-    Sync(usize),
-}
-
-#[derive(Clone, Copy, Debug)]
-struct Pending {
-    rpc: Rpc,
-    caller: Caller,
-    server: NodeId,
-    deadline: LocalTime,
-}
+/// A failed full sync is repeated after once to twice this time: `retryFailIntv`.
+const SYNC_RETRY_INTERVAL: Span = Span::secs(15);
+/// A full sync follows within this time when a server joins: `serverUpIntv`.
+const SERVER_UP_INTERVAL: Span = Span::secs(3);
 
 #[derive(Debug)]
 struct LocalService {
@@ -45,12 +28,13 @@ struct LocalService {
 
 #[derive(Debug)]
 pub(crate) struct Agent {
-    swim: Swim,
-    server: NodeId,
-    serial: u64,
-    slots: Vec<Option<Pending>>,
-    free_slots: Vec<u32>,
+    pub(super) serf: Serf,
+    /// The servers that gossip reports alive. RPCs go to the first, and an error moves it to the end.
+    servers: Vec<NodeId>,
+    calls: Calls,
     services: Vec<LocalService>,
+    /// Whether the last sync was a full one. A failed partial sync waits for the next full one.
+    is_full_sync: bool,
 }
 
 impl Agent {
@@ -65,8 +49,9 @@ impl Agent {
             }
         }
         fx.arm(Timer::AntiEntropy, Span::millis(100));
-        let (swim, server) = (serf::start(fx), assigned(Role::Server, fx));
-        Agent { swim, server, serial: 0, slots: Vec::new(), free_slots: Vec::new(), services }
+        let mut servers = Vec::from_iter(fx.all(Role::Server));
+        servers.rotate_left(assigned(Role::Server, fx).index());
+        Agent { serf: Serf::new(fx), servers, calls: Calls::new(fx), services, is_full_sync: true }
     }
 
     pub(super) fn step(&mut self, input: Input<Consul>, fx: &mut Fx<'_>) {
@@ -76,7 +61,7 @@ impl Agent {
             }
             Input::Message { from, body: Message::Http(id, request) } => {
                 let caller = Caller::App(from, id);
-                if self.slots.iter().flatten().all(|pending| pending.caller != caller) {
+                if self.calls.iter().all(|call| call.caller != caller) {
                     self.call(caller, request, fx);
                 }
             }
@@ -84,13 +69,15 @@ impl Agent {
                 body: Message::Raft(RaftMessage::Response { session, serial, reply }),
                 ..
             } => {
-                if let Some(&Some(pending)) = self.slots.get(session.slot as usize)
-                    && (pending.rpc.sender, pending.rpc.serial) == (session, serial)
-                {
-                    self.finish(pending, reply, fx);
+                if let Some(call) = self.calls.answered(session, serial) {
+                    self.receive(call, reply, fx);
                 }
             }
-            Input::Timer(Timer::RpcRetry(slot)) => self.retry(slot, fx),
+            Input::Timer(Timer::RpcRetry(slot)) => match self.calls.get(slot) {
+                Some(call @ Call { server: None, .. }) => self.send(call, fx),
+                Some(call) => self.receive(call, Response::ConnectionLost, fx),
+                None => {}
+            },
             Input::Timer(Timer::Check(app)) => {
                 for service in self.services.iter_mut().filter(|one| one.instance.app == app) {
                     service.is_checking = true;
@@ -102,14 +89,38 @@ impl Agent {
                 fx.note(Event::CheckPassed(from));
                 self.checked(from, true, fx);
             }
-            Input::Timer(Timer::CheckTimeout(app)) | Input::Refused { to: app, .. } => {
-                self.checked(app, false, fx);
-            }
+            Input::Timer(Timer::CheckTimeout(app)) => self.checked(app, false, fx),
             Input::Timer(Timer::AntiEntropy) => {
-                (0..self.services.len()).for_each(|index| self.sync(index, fx));
                 fx.arm(Timer::AntiEntropy, ANTI_ENTROPY_INTERVAL);
+                self.is_full_sync = true;
+                (0..self.services.len()).for_each(|index| self.sync(index, fx));
             }
-            other => serf::step(&mut self.swim, other, fx),
+            other => {
+                self.serf.step(other, fx);
+                self.update_servers(fx);
+            }
+        }
+    }
+
+    pub(super) fn is_healthy(&self) -> bool {
+        !self.servers.is_empty()
+    }
+
+    fn update_servers(&mut self, fx: &mut Fx<'_>) {
+        self.servers.retain(|server| self.serf.is_alive(*server));
+        for server in fx.all(Role::Server) {
+            if self.serf.is_alive(server) && !self.servers.contains(&server) {
+                self.servers.push(server);
+                fx.arm(Timer::AntiEntropy, Span::ZERO..SERVER_UP_INTERVAL);
+            }
+        }
+    }
+
+    /// Fails the RPCs or the health check on a broken connection.
+    pub(super) fn fail_calls(&mut self, peer: NodeId, error: &Response, fx: &mut Fx<'_>) {
+        self.checked(peer, false, fx);
+        for call in self.calls.awaiting(peer) {
+            self.receive(call, error.clone(), fx);
         }
     }
 
@@ -121,6 +132,7 @@ impl Agent {
         fx.disarm(Timer::CheckTimeout(app));
         fx.arm(Timer::Check(app), fx.config().check_interval);
         if std::mem::replace(&mut service.instance.is_passing, is_passing) != is_passing {
+            self.is_full_sync = false;
             self.sync(index, fx);
         }
     }
@@ -132,66 +144,58 @@ impl Agent {
     }
 
     fn call(&mut self, caller: Caller, request: Request, fx: &mut Fx<'_>) {
-        let slot = self.free_slots.pop().unwrap_or_else(|| {
-            self.slots.push(None);
-            u32::try_from(self.slots.len() - 1).expect("fewer than 2^32 pending requests")
-        });
-        self.serial += 1;
-        let sender = Session { client: fx.me(), incarnation: fx.incarnation(), slot };
-        let deadline = fx.now() + fx.config().rpc_hold_timeout;
-        self.send(Rpc { sender, serial: self.serial, request }, caller, deadline, fx);
+        let call = self.calls.start(caller, request, fx);
+        self.send(call, fx);
     }
 
-    fn send(&mut self, rpc: Rpc, caller: Caller, deadline: LocalTime, fx: &mut Fx<'_>) {
-        let (slot, server) = (rpc.sender.slot, self.server);
-        self.slots[slot as usize] = Some(Pending { rpc, caller, server, deadline });
-        fx.send(server, Message::Raft(rpc.message()));
-        // The leader notices the end of the wait only at its next step.
-        let wait =
-            if let Request::WatchLock(_) = rpc.request { QUERY_WAIT * 2 } else { Span::ZERO };
-        fx.arm(Timer::RpcRetry(slot), wait + Span(fx.config().rpc_hold_timeout.0 / ATTEMPTS));
-    }
-
-    fn retry(&mut self, slot: u32, fx: &mut Fx<'_>) {
-        let Some(pending) = self.slots[slot as usize] else { return };
-        if pending.server == self.server {
-            self.server =
-                fx.all(Role::Server).find(|next| *next > self.server).unwrap_or(NodeId(0));
+    fn send(&mut self, call: Call, fx: &mut Fx<'_>) {
+        if let Some(server) = self.servers.first() {
+            self.calls.send(call, *server, fx);
+        } else {
+            // `ErrNoServers` is not retried.
+            self.calls.remove(call, fx);
+            self.finish(call, Response::NoLeader, fx);
         }
-        if fx.now() >= pending.deadline {
-            return self.finish(pending, Response::Error, fx);
-        }
-        fx.count("rpc_retries", 1);
-        self.send(pending.rpc, pending.caller, pending.deadline, fx);
     }
 
-    fn finish(&mut self, pending: Pending, response: Response, fx: &mut Fx<'_>) {
-        let slot = pending.rpc.sender.slot;
-        self.slots[slot as usize] = None;
-        self.free_slots.push(slot);
-        fx.disarm(Timer::RpcRetry(slot));
-        match (pending.caller, response) {
-            (Caller::Workload(call), Response::Kv(reply)) => fx.reply(call, reply),
-            (Caller::Workload(call), _) => fx.reply(call, Outcome::Unknown),
+    fn receive(&mut self, call: Call, response: Response, fx: &mut Fx<'_>) {
+        if response.is_error() && self.servers.first().is_some_and(|it| call.server == Some(*it)) {
+            self.servers.rotate_left(1);
+        }
+        if self.calls.ends(call, &response, fx) {
+            self.finish(call, response, fx);
+        }
+    }
+
+    fn finish(&mut self, call: Call, response: Response, fx: &mut Fx<'_>) {
+        match (call.caller, response) {
+            (Caller::Workload(id), Response::Kv(reply)) => fx.reply(id, reply),
+            (Caller::Workload(id), error) if error == Response::NoLeader || call.is_read() => {
+                fx.reply(id, Outcome::Failed);
+            }
+            (Caller::Workload(id), _) => fx.reply(id, Outcome::Unknown),
             (Caller::App(app, id), response) => fx.send(app, Message::HttpResponse(id, response)),
             (Caller::Sync(index), response) => {
                 let service = &mut self.services[index];
                 service.is_syncing = false;
-                if response != Response::Done
-                    || pending.rpc.request != Request::Register(service.instance)
-                {
+                if response.is_error() && self.is_full_sync {
+                    fx.arm(Timer::AntiEntropy, SYNC_RETRY_INTERVAL..SYNC_RETRY_INTERVAL * 2);
+                } else if call.rpc.request != Request::Register(service.instance) {
                     self.sync(index, fx);
                 }
             }
+            (Caller::Remote(..), _) => {}
         }
     }
 
     pub(super) fn view(&self, view: &mut View) {
-        view.field("server", format_args!("{:?}", self.server));
+        if let Some(server) = self.servers.first() {
+            view.field("server", format_args!("{server:?}"));
+        }
         view.field(
             "passing checks",
             self.services.iter().filter(|one| one.instance.is_passing).count(),
         );
-        view.queue("requests", self.slots.len() - self.free_slots.len(), None);
+        view.queue("requests", self.calls.iter().count(), None);
     }
 }

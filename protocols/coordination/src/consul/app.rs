@@ -69,6 +69,12 @@ impl App {
         }
     }
 
+    pub(super) fn fail_calls(&mut self, peer: NodeId, fx: &mut Fx<'_>) {
+        if let Some(contender) = &mut self.contender {
+            contender.fail_calls(peer, fx);
+        }
+    }
+
     pub(super) fn view(&self, view: &mut View) {
         view.field("agent", format_args!("{:?}", self.agent));
         if let Some(contender) = &self.contender {

@@ -14,12 +14,19 @@ use crate::duration_limits;
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Config {
-    /// Scales Raft's election timeout (1s) and leader lease (500ms): `performance.raft_multiplier`.
+    /// Short for `performance.raft_multiplier`.
     #[schemars(range(min = 1, max = 10))]
     raft_multiplier: u32,
-    /// How long an agent retries a request before it reports an error: `performance.rpc_hold_timeout`.
+    /// Short for `performance.rpc_hold_timeout`.
     #[schemars(extend("x-shortest" = "100ms"))]
-    pub(super) rpc_hold_timeout: Span,
+    rpc_hold_timeout: Span,
+    /// The `performance` block of an agent's configuration.
+    pub(super) performance: Performance,
+    /// Whether SIGTERM makes an agent leave the cluster before it exits. By default, client agents do
+    /// and servers do not.
+    pub(super) leave_on_terminate: Option<bool>,
+    /// The leader's management of the Raft configuration.
+    pub(super) autopilot: Autopilot,
     /// Consistency mode of key-value reads and service lookups.
     pub(super) consistency: Consistency,
     /// A session's `TTL`, or "0s" for none. Apps renew it after half this time, and the leader expires
@@ -53,6 +60,44 @@ pub(crate) struct Config {
     pub(super) gossip_lan: swim::Config,
 }
 
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+#[schemars(rename = "ConsulPerformance")]
+pub(super) struct Performance {
+    /// Scales Raft's election timeout (1s) and leader lease (500ms). The default is 5.
+    #[schemars(range(min = 1, max = 10))]
+    raft_multiplier: Option<u32>,
+    /// How long a request is retried while there is no leader. The default is 7s.
+    #[schemars(extend("x-shortest" = "100ms"))]
+    rpc_hold_timeout: Option<Span>,
+    /// How long a server that has left redirects requests before it exits.
+    pub(super) leave_drain_time: Span,
+}
+
+impl Default for Performance {
+    fn default() -> Performance {
+        Performance {
+            raft_multiplier: None,
+            rpc_hold_timeout: None,
+            leave_drain_time: Span::secs(5),
+        }
+    }
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+#[schemars(rename = "ConsulAutopilot")]
+pub(super) struct Autopilot {
+    /// Whether failed servers are removed from the voters, as long as they are a minority.
+    pub(super) cleanup_dead_servers: bool,
+}
+
+impl Default for Autopilot {
+    fn default() -> Autopilot {
+        Autopilot { cleanup_dead_servers: true }
+    }
+}
+
 /// A consistency mode for reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
@@ -83,6 +128,9 @@ impl Default for Config {
         Config {
             raft_multiplier: 5,
             rpc_hold_timeout: Span::secs(7),
+            performance: Performance::default(),
+            leave_on_terminate: None,
+            autopilot: Autopilot::default(),
             consistency: Consistency::Default,
             session_ttl: Span::secs(15),
             session_behavior: Behavior::Release,
@@ -100,12 +148,55 @@ impl Default for Config {
 }
 
 impl Config {
+    fn raft_multiplier(&self) -> u64 {
+        self.performance.raft_multiplier.unwrap_or(self.raft_multiplier).into()
+    }
+
+    pub(super) fn rpc_hold_timeout(&self) -> Span {
+        self.performance.rpc_hold_timeout.unwrap_or(self.rpc_hold_timeout)
+    }
+
+    fn review_performance(&self) -> Vec<Remark> {
+        let (own, default) = (&self.performance, Config::default());
+        let hold = Vec::from_iter(own.rpc_hold_timeout.map(|hold| ("rpc_hold_timeout", hold)));
+        let mut all = duration_limits::review(&hold, &[("leave_drain_time", own.leave_drain_time)]);
+        let multiplier = [("raft_multiplier", own.raft_multiplier == Some(0))];
+        all.extend(remarks(&multiplier, true, "cannot be zero", "use 1 to 10"));
+        let multiplier = u64::from(self.raft_multiplier);
+        let conflicts = [
+            (
+                "raft_multiplier",
+                ![default.raft_multiplier(), self.raft_multiplier()].contains(&multiplier),
+            ),
+            (
+                "rpc_hold_timeout",
+                ![default.rpc_hold_timeout, self.rpc_hold_timeout()]
+                    .contains(&self.rpc_hold_timeout),
+            ),
+        ];
+        all.extend(remarks(
+            &conflicts,
+            false,
+            "overrides the same key in `[consul]`",
+            "remove one",
+        ));
+        let drain = own.leave_drain_time != default.performance.leave_drain_time;
+        let unused = [("leave_drain_time", drain && self.leave_on_terminate != Some(true))];
+        all.extend(remarks(
+            &unused,
+            false,
+            "has no effect unless a server leaves",
+            "set `leave_on_terminate`",
+        ));
+        all
+    }
+
     pub(super) fn leader_lease(&self) -> Span {
-        Span::millis(500) * self.raft_multiplier.into()
+        Span::millis(500) * self.raft_multiplier()
     }
 
     pub(super) fn election_timeout(&self) -> SpanRange {
-        let timeout = Span::secs(self.raft_multiplier.into());
+        let timeout = Span::secs(self.raft_multiplier());
         (timeout..timeout * 2).into()
     }
 
@@ -115,6 +206,9 @@ impl Config {
             // An idle leader replicates every 50 to 100 ms (`CommitTimeout`), whatever the multiplier.
             heartbeat: Span::millis(75),
             check_quorum: true,
+            // All servers vote at first, but Autopilot can change that.
+            initial_members: Some(u32::MAX),
+            membership: raft::config::MembershipChange::SingleServer,
             reads: raft::config::Reads::ReadIndex,
             snapshot_after: Some(16_384),
             ..raft::Config::default()
@@ -176,7 +270,10 @@ impl protocol::Config for Config {
     }
 
     fn review_nested(&self, _: Span) -> Vec<(String, Remark)> {
-        self.gossip_lan.review().into_iter().map(|remark| ("gossip_lan".into(), remark)).collect()
+        let gossip =
+            self.gossip_lan.review().into_iter().map(|remark| ("gossip_lan".into(), remark));
+        let performance = self.review_performance().into_iter();
+        gossip.chain(performance.map(|remark| ("performance".into(), remark))).collect()
     }
 
     fn review_cluster(&self, counts: &[u32]) -> Vec<Remark> {
@@ -219,7 +316,7 @@ impl protocol::Config for Config {
 
     /// An election can take several rounds.
     fn longest_wait(&self) -> Span {
-        self.rpc_hold_timeout + self.election_timeout().hi * 4
+        self.rpc_hold_timeout() + self.election_timeout().hi * 4
     }
 
     fn vary(self, random: &mut Stream, _: Span) -> Config {
@@ -228,6 +325,7 @@ impl protocol::Config for Config {
             lock_delay: Span::secs(random.below(8)),
             hold_time: Span::millis(200 << random.below(6)),
             serf_health: random.below(4) > 0,
+            leave_on_terminate: [None, Some(false), Some(true)][random.index(3)],
             ..self
         }
     }

@@ -3,23 +3,25 @@
 use std::sync::Arc;
 
 use rehearsal_protocols_common::session::Session;
-use rehearsal_protocols_common::swim::{Status, Swim};
 use rehearsal_sim::mutant;
 use rehearsal_sim::time::{LocalTime, Span};
 
+use super::autopilot::Autopilot;
 use super::bugs::Bug;
 use super::replica::Replica;
-use super::server::Rpc;
+use super::rpc::Rpc;
+use super::serf::Serf;
 use super::state::{Request, Response, SessionId, State};
 use super::{Event, Fx, Timer, serf};
 
 /// The `wait` parameter of blocking queries.
-pub(super) const QUERY_WAIT: Span = Span::secs(1);
+const QUERY_WAIT: Span = Span::secs(1);
 /// Consul's `SessionTTLMultiplier`: a TTL is only a lower bound.
 const TTL_MULTIPLIER: u64 = 2;
 
 #[derive(Debug)]
 pub(super) struct Leader {
+    pub(super) autopilot: Autopilot,
     term: u64,
     serial: u64,
     /// The sender ID of the leader's own uncommitted request.
@@ -32,12 +34,13 @@ pub(super) struct Leader {
 }
 
 impl Leader {
-    pub(super) fn new(replica: &Replica, fx: &mut Fx<'_>) -> Leader {
+    pub(super) fn new(replica: &Replica, serf: &Serf, fx: &mut Fx<'_>) -> Leader {
         let term = replica.status().epoch;
         fx.note(Event::LeaderEstablished { term });
         let since_start = replica.state().sessions.iter().map(|session| (session.id, LocalTime(0)));
         let renewals = mutant!(fx, Bug::TtlNotResetOnFailover, Vec::new(), since_start.collect());
         Leader {
+            autopilot: Autopilot::new(replica, serf, fx),
             term,
             serial: 0,
             proposal: None,
@@ -66,7 +69,7 @@ impl Leader {
     }
 
     /// Runs after every step.
-    pub(super) fn reconcile(&mut self, replica: &mut Replica, swim: &Swim, fx: &mut Fx<'_>) {
+    pub(super) fn reconcile(&mut self, replica: &mut Replica, serf: &Serf, fx: &mut Fx<'_>) {
         let state = replica.state();
         fx.min_level_of(&self.lane, "Healthy instances", state.healthy().count() as u64);
         fx.max_level_of(&self.lane, "Failed nodes", state.failed.len() as u64);
@@ -77,9 +80,9 @@ impl Leader {
         }
         let (index, now) = (state.lock.modify_index, fx.now());
         if self.proposal.is_none()
-            && let Some(request) = health_change(state, swim, fx).or_else(|| self.expiry(fx))
+            && let Some(request) = health_change(state, serf, fx).or_else(|| self.expiry(fx))
         {
-            let sender = Session { client: fx.me(), incarnation: self.term, slot: 0 };
+            let sender = Session { client: fx.me(), incarnation: self.term, slot: u32::MAX };
             self.proposal = Some(sender);
             self.serial += 1;
             replica.receive(fx.me(), Rpc { sender, serial: self.serial, request }.message(), fx);
@@ -89,6 +92,7 @@ impl Leader {
         {
             replica.receive(rpc.sender.client, rpc.message(), fx);
         }
+        self.autopilot.remove_left(replica, serf, fx);
     }
 
     fn expiry(&self, fx: &mut Fx<'_>) -> Option<Request> {
@@ -102,10 +106,18 @@ impl Leader {
     }
 }
 
-fn health_change(state: &State, swim: &Swim, fx: &mut Fx<'_>) -> Option<Request> {
-    let mut members = serf::members(fx).map(|node| (node, swim.status(node) != Status::Dead));
-    let (node, is_alive) =
-        members.find(|(node, is_alive)| *is_alive == state.failed.contains(node))?;
-    fx.count("nodes_failed", u64::from(!is_alive));
-    Some(Request::SerfHealth { node, is_alive })
+fn health_change(state: &State, serf: &Serf, fx: &mut Fx<'_>) -> Option<Request> {
+    let change = serf::members(fx).find_map(|node| {
+        let (is_alive, has_left) = (serf.is_alive(node), state.left.contains(&node));
+        if serf.swim.has_left(node) {
+            return (!has_left).then_some(Request::Deregister(node));
+        }
+        let was_alive = !has_left && !state.failed.contains(&node);
+        (is_alive != was_alive).then_some(Request::SerfHealth { node, is_alive })
+    })?;
+    match change {
+        Request::SerfHealth { is_alive, .. } => fx.count("nodes_failed", u64::from(!is_alive)),
+        _ => fx.count("nodes_left", 1),
+    }
+    Some(change)
 }

@@ -14,8 +14,8 @@ use super::{Consul, Event, Fx, Message, Role, Timer};
 pub(super) const WRITE_INTERVAL: Span = Span::millis(100);
 /// The time after which an unanswered request to the agent is sent again.
 const RESEND_AFTER: Span = Span::secs(2);
-/// A holder stops if its agent is silent for this long: the Go client's `DefaultLockWaitTime`.
-const AGENT_TIMEOUT: Span = Span::secs(15);
+/// The wait after a failed renewal, in the Go client's `RenewPeriodic`.
+const RENEWAL_RETRY: Span = Span::secs(1);
 
 #[derive(Debug)]
 pub(super) struct Contender {
@@ -24,15 +24,18 @@ pub(super) struct Contender {
     /// The current step of the recipe, and its sequence number.
     request: Request,
     sequence: u64,
-    last_response: LocalTime,
+    /// Whether that request has been sent and not answered.
+    is_pending: bool,
+    /// The time of the last successful renewal.
+    renewed: LocalTime,
     session: Option<SessionId>,
     /// The lock as acquired, and the time at which to release it.
     held: Option<(Lock, LocalTime)>,
 }
 
 fn create_session(agent: NodeId, fx: &Fx<'_>) -> Request {
-    let node = fx.config().serf_health.then_some(agent);
-    Request::CreateSession { node, behavior: fx.config().session_behavior }
+    let (serf_health, behavior) = (fx.config().serf_health, fx.config().session_behavior);
+    Request::CreateSession { node: agent, serf_health, behavior }
 }
 
 impl Contender {
@@ -40,8 +43,16 @@ impl Contender {
         // The first app starts earlier, so that scenarios know the first holder.
         let is_first = fx.all(Role::App).next() == Some(fx.me());
         fx.arm(Timer::LockRequest, Span::millis(if is_first { 100 } else { 500 }));
-        let (request, last_response) = (create_session(agent, fx), fx.now());
-        Contender { agent, store, request, sequence: 0, last_response, session: None, held: None }
+        Contender {
+            agent,
+            store,
+            request: create_session(agent, fx),
+            sequence: 0,
+            is_pending: false,
+            renewed: fx.now(),
+            session: None,
+            held: None,
+        }
     }
 
     pub(super) fn step(&mut self, input: &Input<Consul>, fx: &mut Fx<'_>) {
@@ -49,6 +60,7 @@ impl Contender {
         match (input, self.session) {
             (Input::Timer(Timer::LockRequest), _) => {
                 fx.send(self.agent, Message::Http(current, self.request));
+                self.is_pending = true;
                 fx.arm(Timer::LockRequest, RESEND_AFTER);
             }
             (Input::Timer(Timer::Renew), Some(id)) => {
@@ -68,24 +80,47 @@ impl Contender {
             (Input::Message { body: Message::HttpResponse(id, response), .. }, _)
                 if *id == current =>
             {
-                self.last_response = fx.now();
                 self.advance(response, fx);
             }
+            (Input::Message { body: Message::HttpResponse((_, RENEWAL), response), .. }, _) => {
+                if response.is_error() {
+                    self.retry_renewal(fx);
+                } else {
+                    self.renewed = fx.now();
+                    schedule_renewal(fx);
+                }
+            }
             _ => {}
+        }
+    }
+
+    /// The client stops renewing once its attempts have failed for a whole TTL.
+    fn retry_renewal(&self, fx: &mut Fx<'_>) {
+        if fx.now().since(self.renewed) > fx.config().session_ttl {
+            fx.disarm(Timer::Renew);
+        } else {
+            fx.arm(Timer::Renew, RENEWAL_RETRY);
+        }
+    }
+
+    /// Handles a broken connection to a peer.
+    pub(super) fn fail_calls(&mut self, peer: NodeId, fx: &mut Fx<'_>) {
+        if peer == self.agent && self.is_pending {
+            self.advance(&Response::ConnectionLost, fx);
         }
     }
 
     fn advance(&mut self, response: &Response, fx: &mut Fx<'_>) {
         match (response, self.session) {
             (Response::Session(id), _) => {
-                self.session = Some(*id);
+                (self.session, self.renewed) = (Some(*id), fx.now());
                 schedule_renewal(fx);
                 self.next(Request::WatchLock(0), Span::ZERO, fx);
             }
             (Response::Lock(lock), Some(id)) => self.observe(id, *lock, fx),
             // The release is complete, or the watch has failed.
             (Response::Done, Some(id)) => self.abandon(id, fx),
-            (Response::Error, Some(id)) if self.held.is_some() => self.abandon(id, fx),
+            (error, Some(id)) if error.is_error() && self.held.is_some() => self.abandon(id, fx),
             (Response::Done, None) => self.next(create_session(self.agent, fx), Span::ZERO, fx),
             _ => self.next(self.request, fx.config().lock_retry_time, fx),
         }
@@ -115,9 +150,6 @@ impl Contender {
 
     fn write(&mut self, id: SessionId, fx: &mut Fx<'_>) {
         let Some((lock, until)) = self.held else { return };
-        if fx.now().since(self.last_response) > AGENT_TIMEOUT {
-            return self.abandon(id, fx);
-        }
         fx.send(self.store, Message::Write(lock));
         if fx.now() < until {
             fx.arm(Timer::Write, WRITE_INTERVAL.min(until.since(fx.now())));
@@ -134,7 +166,7 @@ impl Contender {
     }
 
     fn next(&mut self, request: Request, after: Span, fx: &mut Fx<'_>) {
-        self.request = request;
+        (self.request, self.is_pending) = (request, false);
         self.sequence += 1;
         fx.arm(Timer::LockRequest, after);
     }

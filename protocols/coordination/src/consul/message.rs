@@ -39,6 +39,10 @@ impl protocol::Message for Message {
             _ => 64,
         }
     }
+
+    fn is_datagram(&self) -> bool {
+        matches!(self, Message::Serf(_))
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -56,11 +60,13 @@ pub(crate) enum Timer {
     LockRequest,
     Renew,
     Write,
+    Leave,
+    Autopilot,
 }
 kinds!(Timer {
     in Raft(raft::Timer),
     Serf, ContactCheck, SessionTtl, RpcRetry, Check, CheckTimeout, AntiEntropy, Lookup, CallTimeout,
-    LockRequest, Renew, Write,
+    LockRequest, Renew, Write, Leave, Autopilot,
 });
 
 #[derive(Clone, Debug)]
@@ -100,11 +106,13 @@ pub(crate) enum Event {
     LockAcquired(SessionId, Lock),
     /// The store has accepted a write from the holder that acquired the lock at this modify index.
     Written(u64),
+    /// This agent's Serf has received a member's announcement that it leaves.
+    MemberLeft(#[expect(dead_code, reason = "shown in traces")] NodeId),
 }
 kinds!(Event {
     in Raft(consensus::Event),
     MemberFailed, CheckPassed, Discovered, LeaderEstablished, SessionRenewed, SessionExpired,
-    LockRevoked, AcquireProposed, LockAcquired, Written,
+    LockRevoked, AcquireProposed, LockAcquired, Written, MemberLeft,
 });
 
 impl From<consensus::Event> for Event {

@@ -8,6 +8,7 @@
 
 mod agent;
 mod app;
+mod autopilot;
 mod bugs;
 mod checks;
 mod config;
@@ -15,23 +16,26 @@ mod leader;
 mod lock;
 mod message;
 mod replica;
+mod rpc;
 mod serf;
 mod server;
 mod state;
 mod store;
 
 use rehearsal_protocols_common::disk::DAMAGED;
+use rehearsal_protocols_consensus::raft::OUTSIDER;
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::authoring::{Checks, KeyValueService};
 use rehearsal_sim::declare;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::protocol::{
-    self, Boot, Input, NodeId, Probe, Protocol, Reach, RoleInfo, Standing,
+    self, Boot, ConnectionEvent, Input, Kinds, NodeId, Probe, Protocol, Reach, RoleInfo, Standing,
 };
 use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 
 use self::message::{Event, Message, Record, Timer};
+use self::state::Response;
 
 type Fx<'a> = Effects<'a, Consul>;
 
@@ -71,6 +75,17 @@ pub(crate) enum Consul {
     Store(store::Store),
 }
 
+impl Consul {
+    fn fail_calls(&mut self, peer: NodeId, error: &Response, fx: &mut Fx<'_>) {
+        match self {
+            Self::Server(server) => server.fail_calls(peer, error, fx),
+            Self::Client(agent) => agent.fail_calls(peer, error, fx),
+            Self::App(app) => app.fail_calls(peer, fx),
+            Self::Store(_) => {}
+        }
+    }
+}
+
 impl Protocol for Consul {
     declare!(
         "consul",
@@ -85,11 +100,13 @@ impl Protocol for Consul {
         Bug = bugs::Bug;
         INVARIANTS = &[checks::HOLDERS_WRITE_IN_ORDER]
     );
+    const USES_CONNECTIONS: bool = true;
     const CHECKS: Option<fn(&mut Checks<Self>)> = Some(checks::register);
-    const RANKS: &'static [&'static str] = &["follower", "candidate", "leader", DAMAGED];
+    const RANKS: &'static [&'static str] = &["follower", "candidate", "leader", DAMAGED, OUTSIDER];
     const METRICS: &'static [&'static str] = &[
         "elections",
         "rpc_retries",
+        "nodes_left",
         "session_expiry_ns",
         "locks_acquired",
         "lock_handover_ns",
@@ -138,11 +155,43 @@ impl Protocol for Consul {
     }
 
     fn step(&mut self, input: Input<Self>, fx: &mut Fx<'_>) {
+        if let Input::Refused { to, kind, .. } = input
+            && Message::KINDS[kind] != "Serf"
+        {
+            return self.fail_calls(to, &Response::Error, fx);
+        }
         match self {
             Self::Server(server) => server.step(input, fx),
             Self::Client(agent) => agent.step(input, fx),
             Self::App(app) => app.step(&input, fx),
             Self::Store(store) => store.step(&input, fx),
+        }
+    }
+
+    /// Consul retries a read whose connection breaks, but no request that it could not connect for.
+    fn connection(&mut self, peer: NodeId, event: ConnectionEvent, fx: &mut Fx<'_>) {
+        match event {
+            ConnectionEvent::Established => {}
+            ConnectionEvent::Refused | ConnectionEvent::ConnectTimeout => {
+                self.fail_calls(peer, &Response::Error, fx);
+            }
+            _ => self.fail_calls(peer, &Response::ConnectionLost, fx),
+        }
+    }
+
+    fn stop(&mut self, fx: &mut Fx<'_>) {
+        match self {
+            Self::Server(server) => server.serf.stop(fx),
+            Self::Client(agent) => agent.serf.stop(fx),
+            Self::App(_) | Self::Store(_) => fx.exit("SIGTERM"),
+        }
+    }
+
+    fn is_healthy(&self) -> bool {
+        match self {
+            Self::Server(server) => server.is_healthy(),
+            Self::Client(agent) => agent.is_healthy(),
+            Self::App(_) | Self::Store(_) => true,
         }
     }
 
@@ -160,7 +209,7 @@ impl Protocol for Consul {
     }
 
     fn missing_quorum(reach: &Reach<'_, Self>) -> Option<String> {
-        reach.missing_majority_without(Role::Server, DAMAGED)
+        replica::missing_quorum(reach)
     }
 
     fn assess(_: &config::Config, run: &mut Assessment) {

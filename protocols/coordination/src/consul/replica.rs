@@ -3,29 +3,49 @@
 //! A follower checks at random intervals of one to two timeouts whether its last contact is older
 //! than one timeout. Until a check fails, it refuses to vote for anyone but its leader.
 
+use rehearsal_protocols_common::configuration::Members;
 use rehearsal_protocols_common::events::consensus;
 use rehearsal_protocols_consensus::raft;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::embed::Heard;
-use rehearsal_sim::protocol::{Boot, Input, NodeId, Protocol, Standing, Survivor};
+use rehearsal_sim::protocol::{Boot, Input, NodeId, Protocol, Reach, Standing, Survivor};
 use rehearsal_sim::time::{LocalTime, Span};
 use rehearsal_sim::view::View;
 
 use super::message::RaftMessage;
 use super::state::State;
-use super::{Fx, Record, Role, Timer};
+use super::{Consul, Fx, Record, Role, Timer};
 
 type Raft = raft::Raft<State>;
 
 #[derive(Debug)]
 pub(super) struct Replica {
     raft: Raft,
-    last_contact: Option<LocalTime>,
+    pub(super) last_contact: Option<LocalTime>,
+    /// The latest configuration in the log.
+    pub(super) voters: Members,
+}
+
+fn raft_role(role: Role) -> raft::Role {
+    if role == Role::Server { raft::Role::Server } else { raft::Role::Client }
+}
+
+pub(super) fn missing_quorum(reach: &Reach<'_, Consul>) -> Option<String> {
+    Raft::missing_quorum(&Reach {
+        roles: &Vec::from_iter(reach.roles.iter().copied().map(raft_role)),
+        config: &reach.config.raft(),
+        up: reach.up,
+        standing: reach.standing,
+        state: &|node| match (reach.state)(node) {
+            Some(Consul::Server(server)) => Some(&server.replica.raft),
+            _ => None,
+        },
+        passes: reach.passes,
+    })
 }
 
 fn nest<R>(fx: &mut Fx<'_>, code: impl FnOnce(&mut Effects<'_, Raft>) -> R) -> (R, Heard<Raft>) {
-    let role = |role| if role == Role::Server { raft::Role::Server } else { raft::Role::Client };
-    fx.nest(&fx.config().raft(), role, code)
+    fx.nest(&fx.config().raft(), raft_role, code)
 }
 
 impl Replica {
@@ -35,12 +55,28 @@ impl Replica {
             Survivor::Torn => Survivor::Torn,
             _ => Survivor::Damaged,
         }));
-        let (raft, _) = nest(fx, |fx| Raft::boot(Boot { role: raft::Role::Server, disk }, fx));
+        let (raft, output) = nest(fx, |fx| Raft::boot(Boot { role: raft::Role::Server, disk }, fx));
         // A run starts with a working cluster, so the first election does not wait.
         let is_first = fx.incarnation() == 0 && fx.me() == NodeId(0);
         let wait = if is_first { Span::millis(1).into() } else { fx.config().election_timeout() };
         fx.arm(Timer::ContactCheck, wait);
-        Replica { raft, last_contact: None }
+        let mut replica = Replica { raft, last_contact: None, voters: Members::default() };
+        replica.observe(&output, fx);
+        replica
+    }
+
+    fn observe(&mut self, output: &Heard<Raft>, fx: &Fx<'_>) {
+        for event in &output.events {
+            match event {
+                consensus::Event::VoteGranted { candidate, .. } if *candidate != fx.me() => {
+                    self.last_contact = Some(fx.now());
+                }
+                consensus::Event::Configured { configuration } => {
+                    self.voters = configuration.voters.clone();
+                }
+                _ => {}
+            }
+        }
     }
 
     pub(super) fn server(&self) -> &raft::Server<State> {
@@ -75,7 +111,11 @@ impl Replica {
         match body {
             RaftMessage::RequestVote { .. }
                 if self.status().rank == "leader"
-                    || self.server().followed_leader().is_some_and(|leader| leader != from) =>
+                    || (self.status().rank == "follower"
+                        && self
+                            .server()
+                            .followed_leader()
+                            .is_some_and(|leader| leader != from)) =>
             {
                 return;
             }
@@ -97,10 +137,11 @@ impl Replica {
                 server.check_lease(lease, fx);
             }
         });
-        if output.events.iter().any(|event| matches!(event, consensus::Event::VoteGranted { .. })) {
-            self.last_contact = Some(fx.now());
-        }
+        self.observe(&output, fx);
         if role != self.status().rank {
+            if role == "leader" {
+                self.last_contact = Some(fx.now());
+            }
             fx.arm(Timer::ContactCheck, fx.config().election_timeout());
         }
     }

@@ -19,9 +19,11 @@ pub(crate) enum Request {
         is_alive: bool,
     },
     HealthyInstances,
-    /// `node` is the agent whose `serfHealth` check the session depends on.
+    /// Removes a node that has left, with its services and sessions.
+    Deregister(NodeId),
     CreateSession {
-        node: Option<NodeId>,
+        node: NodeId,
+        serf_health: bool,
         behavior: Behavior,
     },
     RenewSession(SessionId),
@@ -45,6 +47,15 @@ pub(crate) enum Response {
     Lock(Lock),
     Done,
     Error,
+    /// No server accepted the request, so it had no effect.
+    NoLeader,
+    ConnectionLost,
+}
+
+impl Response {
+    pub(super) fn is_error(&self) -> bool {
+        matches!(self, Response::Error | Response::NoLeader | Response::ConnectionLost)
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -67,7 +78,8 @@ pub(crate) struct Lock {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Session {
     pub(super) id: SessionId,
-    node: Option<NodeId>,
+    node: NodeId,
+    serf_health: bool,
     behavior: Behavior,
 }
 
@@ -77,6 +89,8 @@ pub(crate) struct State {
     instances: Vec<Instance>,
     /// The nodes whose `serfHealth` check is critical.
     pub(super) failed: Vec<NodeId>,
+    /// The nodes that were deregistered.
+    pub(super) left: Vec<NodeId>,
     /// Valid sessions, in order of their IDs.
     pub(super) sessions: Vec<Session>,
     last_session: SessionId,
@@ -128,17 +142,26 @@ impl Machine for State {
             }
             Request::SerfHealth { node, is_alive } => {
                 self.failed.retain(|other| *other != node);
+                self.left.retain(|other| *other != node);
                 if !is_alive {
                     self.failed.push(node);
-                    self.invalidate(&|session| session.node == Some(node));
+                    self.invalidate(&|session| session.node == node && session.serf_health);
                 }
             }
-            Request::CreateSession { node: Some(node), .. } if self.failed.contains(&node) => {
+            Request::Deregister(node) => {
+                self.failed.retain(|other| *other != node);
+                self.left.push(node);
+                self.instances.retain(|instance| instance.node != node);
+                self.invalidate(&|session| session.node == node);
+            }
+            Request::CreateSession { node, serf_health, .. }
+                if self.left.contains(&node) || (serf_health && self.failed.contains(&node)) =>
+            {
                 return Response::Error;
             }
-            Request::CreateSession { node, behavior } => {
+            Request::CreateSession { node, serf_health, behavior } => {
                 self.last_session += 1;
-                self.sessions.push(Session { id: self.last_session, node, behavior });
+                self.sessions.push(Session { id: self.last_session, node, serf_health, behavior });
                 return Response::Session(self.last_session);
             }
             Request::DestroySession(id) => self.invalidate(&|session| session.id == id),
@@ -227,9 +250,9 @@ mod tests {
     fn a_failed_node_loses_its_lock_and_cannot_create_sessions() {
         for (behavior, next_index) in [(Behavior::Release, 2), (Behavior::Delete, 1)] {
             let (mut state, node) = (State::default(), NodeId(3));
-            let create = Request::CreateSession { node: Some(node), behavior };
+            let create = Request::CreateSession { node, serf_health: true, behavior };
             let acquire = |id, revocations| Request::Acquire { id, revocations };
-            let unchecked = Request::CreateSession { node: None, behavior };
+            let unchecked = Request::CreateSession { node, serf_health: false, behavior };
             for request in [create, unchecked, acquire(1, 0), acquire(2, 0), Request::Release(2)] {
                 state.apply(&request);
             }
@@ -241,6 +264,8 @@ mod tests {
             assert_eq!(state.lock.holder, None, "the lock-delay was not checked");
             state.apply(&acquire(2, 1));
             assert_eq!((state.lock.holder, state.lock.index), (Some(2), next_index));
+            state.apply(&Request::Deregister(node));
+            assert_eq!(state.lock.holder, None, "a session without checks ends with its node");
         }
     }
 }
