@@ -24,9 +24,10 @@ pub(super) enum Level {
     EachQuorum,
     /// Paxos for registers, and `Quorum` for counters and sets.
     Serial,
+    LocalSerial,
 }
 
-const NAMES: [(&str, Level); 10] = [
+const NAMES: [(&str, Level); 11] = [
     ("ANY", Level::Any),
     ("ONE", Level::Count(1)),
     ("TWO", Level::Count(2)),
@@ -37,6 +38,7 @@ const NAMES: [(&str, Level); 10] = [
     ("LOCAL_QUORUM", Level::LocalQuorum),
     ("EACH_QUORUM", Level::EachQuorum),
     ("SERIAL", Level::Serial),
+    ("LOCAL_SERIAL", Level::LocalSerial),
 ];
 
 impl Level {
@@ -47,13 +49,17 @@ impl Level {
             Level::Count(count) => count,
             Level::Quorum | Level::Serial => config.replicas() / 2 + 1,
             Level::All => config.replicas(),
-            Level::LocalQuorum => config.replication_factor / 2 + 1,
+            Level::LocalQuorum | Level::LocalSerial => config.replication_factor / 2 + 1,
             Level::EachQuorum => Level::LocalQuorum.required(config) * config.datacenters,
         }
     }
 
     pub(super) fn is_local(self) -> bool {
-        matches!(self, Level::LocalOne | Level::LocalQuorum)
+        matches!(self, Level::LocalOne | Level::LocalQuorum | Level::LocalSerial)
+    }
+
+    pub(super) fn is_serial(self) -> bool {
+        matches!(self, Level::Serial | Level::LocalSerial)
     }
 }
 

@@ -1,154 +1,32 @@
 //! Coordinates reads and writes. In each phase of a request, the coordinator sends one message to a
 //! set of replicas and waits until their responses meet a consistency level.
 
-use rehearsal_sim::history::CallId;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
-use rehearsal_sim::service::Outcome;
-use rehearsal_sim::time::Span;
 
 use super::config::ReadRepair;
 use super::consistency::{Level, Tally};
-use super::lwt::Transaction;
+use super::replica::plot_repairs;
+use super::request::{Phase, Request, Status, Target};
 use super::row::{Cell, Row};
-use super::server::plot_repairs;
-use super::service::{Kind, Operation, Reply, Table};
-use super::{Bug, Event, Fx, Message, Server, Timer};
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Phase {
-    Read,
-    ReadRepair,
-    /// A plain write or a Paxos commit. It outlasts the reply, until every replica has the row or a hint.
-    Write,
-    Prepare,
-    Propose,
-    Backoff,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Status {
-    Down,
-    /// Up, but not needed for the consistency level.
-    Spare,
-    Waiting,
-    /// It responded; to a read, with a row that has this digest.
-    Responded(u64),
-}
-
-#[derive(Clone, Copy, Debug)]
-struct Target {
-    replica: NodeId,
-    /// The replica itself, or its substitute in a sloppy quorum.
-    node: NodeId,
-    status: Status,
-}
-
-#[derive(Debug)]
-pub(super) struct Request {
-    client: NodeId,
-    call: CallId,
-    pub(super) operation: Operation,
-    pub(super) phase: Phase,
-    targets: Vec<Target>,
-    tally: Tally,
-    /// The row to write, or the merge of the rows read so far.
-    pub(super) row: Row,
-    pub(super) reply: Reply,
-    /// Whether the update has been sent, so that an error leaves the outcome unknown.
-    pub(super) may_take_effect: bool,
-    pub(super) transaction: Option<Box<Transaction>>,
-}
-
-impl Request {
-    fn message(&self, id: u64, replica: NodeId) -> Message {
-        let key = self.operation.key;
-        match (self.phase, self.transaction.as_deref()) {
-            (Phase::Prepare, Some(&Transaction { ballot, .. })) => {
-                Message::Prepare { id, key, ballot }
-            }
-            (Phase::Propose, Some(&Transaction { ballot, proposal: cell, .. })) => {
-                Message::Propose { id, key, ballot, cell }
-            }
-            (Phase::Read, _) => Message::Read { id, replica, key },
-            _ => Message::Write { id, replica, key, row: self.row.clone() },
-        }
-    }
-
-    fn has(&self, status: Status) -> bool {
-        self.targets.iter().any(|target| target.status == status)
-    }
-
-    pub(super) fn succeed(&self, fx: &mut Fx<'_>) {
-        let (call, operation) = (self.call, self.operation);
-        if operation.is_read() {
-            fx.note(Event::Read { call, key: operation.key, row: self.row.clone() });
-        } else if self.reply == Reply::Applied {
-            fx.note(Event::Acknowledged { call, key: operation.key, row: self.row.clone() });
-        }
-        fx.send(self.client, Message::Result { call, outcome: Outcome::Ok(self.reply) });
-    }
-
-    pub(super) fn fail(&self, metric: &'static str, fx: &mut Fx<'_>) {
-        fx.count(metric, 1);
-        fx.sum_of(&metric.into(), "Coordinator errors (requests)", 1);
-        let outcome = if self.may_take_effect { Outcome::Unknown } else { Outcome::Failed };
-        fx.send(self.client, Message::Result { call: self.call, outcome });
-    }
-}
+use super::service::{Kind, Operation, Table};
+use super::values::Speculation;
+use super::{Bug, Fx, Message, Server, Timer, next_tick, shuffle};
 
 impl Server {
-    pub(super) fn on_query(
-        &mut self,
-        client: NodeId,
-        call: CallId,
-        generation: u64,
-        operation: Operation,
-        fx: &mut Fx<'_>,
-    ) {
-        if generation != fx.incarnation() {
-            fx.send(client, Message::Ready { generation: fx.incarnation() });
-            // A connection reset: the previous process may have executed a copy of this update.
-            if !operation.is_read() {
-                return fx.send(client, Message::Result { call, outcome: Outcome::Unknown });
-            }
-        }
-        if self.is_duplicate(call) {
-            return;
-        }
-        fx.note(Event::Started { call, operation });
-        let request = Box::new(Request {
-            client,
-            call,
-            operation,
-            phase: Phase::Read,
-            targets: Vec::new(),
-            tally: Tally::default(),
-            row: Row::Empty,
-            reply: Reply::Applied,
-            may_take_effect: false,
-            transaction: None,
-        });
+    pub(super) fn coordinate(&mut self, request: Box<Request>, fx: &mut Fx<'_>) {
         let (read, write) = (fx.config().read_consistency, fx.config().write_consistency);
-        match operation.kind {
-            Kind::Cas => self.prepare(request, fx),
-            Kind::Get if read == Level::Serial => self.prepare(request, fx),
-            Kind::Put | Kind::Delete if write == Level::Serial => self.prepare(request, fx),
+        match request.operation.kind {
+            Kind::Get if read.is_serial() => self.begin_transaction(request, read, fx),
+            Kind::Cas | Kind::Put | Kind::Delete if write.is_serial() => {
+                self.begin_transaction(request, write, fx);
+            }
+            Kind::Cas => self.begin_transaction(request, fx.config().serial_consistency, fx),
             Kind::Get | Kind::Count | Kind::Members | Kind::Remove => {
                 self.start_phase(request, Phase::Read, read, fx);
             }
             _ => self.start_phase(request, Phase::Write, write, fx),
         }
-    }
-
-    fn is_duplicate(&mut self, call: CallId) -> bool {
-        let index = usize::try_from(call.0 / 64).expect("calls fit in memory");
-        if index >= self.seen_calls.len() {
-            self.seen_calls.resize(index + 1, 0);
-        }
-        let before = self.seen_calls[index];
-        self.seen_calls[index] |= 1 << (call.0 % 64);
-        self.seen_calls[index] == before
     }
 
     /// Starts a phase, or fails the request at once if too many replicas are marked down.
@@ -164,9 +42,8 @@ impl Server {
         request.phase = phase;
         request.tally = Tally::new(level, fx.me(), config);
         request.targets = self.targets(&request, level, fx);
-        let is_minimal = is_plain
-            && (config.random_quorums
-                || phase == Phase::Read && config.speculative_retry > Span::ZERO);
+        let is_minimal = is_plain && config.random_quorums
+            || phase == Phase::Read && config.speculative_retry != Speculation::ALL_AT_ONCE;
         let mut live = request.tally.clone();
         for target in request.targets.iter_mut().filter(|target| target.status != Status::Down) {
             if !live.add(target.replica, config) && is_minimal {
@@ -174,16 +51,29 @@ impl Server {
             }
         }
         if live.missing > 0 && level != Level::Any {
-            return request.fail("unavailables", fx);
+            return request.refuse(&mut self.port, fx);
         }
-        if phase == Phase::Write {
+        if phase == Phase::Write && !request.is_replay() {
             if is_plain {
                 request.row = self.mutation(&request, fx);
                 request.may_take_effect = true;
             }
             self.hint_targets(&mut request, Status::Down, fx);
+        } else if phase == Phase::Read {
+            (request.row, request.read_started) = (Row::Empty, fx.now());
         }
-        self.send_phase(request, fx);
+        let may_speculate =
+            phase == Phase::Read && level != Level::EachQuorum && request.count(Status::Spare) > 0;
+        let (table, started) = (request.operation.key.table(), request.started);
+        let id = self.send_phase(request, fx);
+        if may_speculate && config.speculative_retry == Speculation::Always {
+            self.speculate(id, fx);
+        } else if may_speculate
+            && let Some(delay) = self.latencies[table as usize].retry_delay(fx)
+            && delay <= config.read_request_timeout
+        {
+            fx.arm(Timer::SpeculativeRetry(id), (started + delay).since(fx.now()));
+        }
     }
 
     /// The replicas of a request, with the preferred ones first.
@@ -200,18 +90,22 @@ impl Server {
         if config.sloppy_quorum && request.transaction.is_none() {
             self.substitute(&mut targets, token, fx);
         }
+        let is_remote = |target: &Target| config.datacenter(target.node) != config.datacenter(me);
+        if request.phase != Phase::Write && level.is_local() {
+            targets.retain(|target| !is_remote(target));
+        }
         if request.phase == Phase::Read {
-            let is_remote =
-                |target: &Target| config.datacenter(target.node) != config.datacenter(me);
-            targets.retain(|target| !(level.is_local() && is_remote(target)));
+            targets.retain(|target| target.status != Status::Down);
             targets.sort_by_key(|target| {
-                (target.node != target.replica, is_remote(target), target.node != me)
+                (is_remote(target), config.rack(target.node) != config.rack(me), target.node != me)
             });
+            self.snitch.sort(&mut targets, |target| target.node, fx);
+            if config.sloppy_quorum {
+                targets.sort_by_key(|target| target.node != target.replica);
+            }
         }
         if config.random_quorums {
-            for last in 1..targets.len() {
-                targets.swap(last, usize::try_from(fx.pick(last as u64 + 1)).unwrap_or(last));
-            }
+            shuffle(&mut targets, fx);
         }
         targets
     }
@@ -234,7 +128,7 @@ impl Server {
     /// The cells that a plain write stores.
     fn mutation(&mut self, request: &Request, fx: &mut Fx<'_>) -> Row {
         let Operation { kind, key, value, .. } = request.operation;
-        let timestamp = self.timestamp(fx);
+        let timestamp = request.timestamp.unwrap_or_else(|| self.clock.next(fx.wall()));
         match key.table() {
             Table::Registers => Row::One(Cell { column: 0, timestamp, value }),
             Table::Counters => {
@@ -258,42 +152,39 @@ impl Server {
     }
 
     /// Each phase has a new ID, so late responses to an earlier phase are ignored.
-    fn send_phase(&mut self, request: Box<Request>, fx: &mut Fx<'_>) {
-        let (id, config) = (self.next_id(), fx.config());
-        // A local write that does not wait for the disk needs no message.
-        let writes_inline =
-            request.phase == Phase::Write && !config.is_batch() && self.membership.is_replica;
-        let mut is_applied = false;
+    fn send_phase(&mut self, request: Box<Request>, fx: &mut Fx<'_>) -> u64 {
+        let (id, deadline) = (self.next_id(), request.deadline(fx.config()));
+        let mut local_write = None;
         for target in request.targets.iter().filter(|target| target.status == Status::Waiting) {
-            if writes_inline && target.replica == fx.me() {
-                self.apply(request.operation.key, &request.row, fx);
-                is_applied = true;
+            let message = request.message(id, target.replica, fx);
+            let to = self.membership.address(target.node);
+            if request.phase == Phase::Read {
+                self.snitch.on_read(id, target.node, deadline, fx);
+            }
+            if request.phase == Phase::Write && to == fx.me() && self.membership.is_replica {
+                local_write = Some(message);
             } else {
-                fx.send(self.membership.address(target.node), request.message(id, target.replica));
+                self.links.request(to, message, fx);
             }
         }
-        if request.phase == Phase::Read && request.has(Status::Spare) {
-            fx.arm(Timer::SpeculativeRetry(id), config.speculative_retry);
-        }
-        let timeout = match request.phase {
-            Phase::Read | Phase::ReadRepair => config.read_request_timeout,
-            _ => config.write_request_timeout,
-        };
-        fx.arm(Timer::RequestTimeout(id), timeout);
+        fx.arm(Timer::RequestTimeout(id), deadline.since(fx.now()));
         self.requests.insert(id, request);
-        if is_applied {
-            self.on_response(fx.me(), id, &Message::WriteAck { id }, fx);
+        if let Some(message) = local_write {
+            self.on_replica_message(fx.me(), message, fx);
         }
+        id
     }
 
+    /// Sends a read to one more replica.
     pub(super) fn speculate(&mut self, id: u64, fx: &mut Fx<'_>) {
         let Some(request) = self.requests.get_mut(&id) else { return };
+        let is_spare = |target: &&mut Target| target.status == Status::Spare;
+        let Some(target) = request.targets.iter_mut().find(is_spare) else { return };
+        target.status = Status::Waiting;
+        let Target { replica, node, .. } = *target;
         fx.count("speculative_retries", 1);
-        for target in request.targets.iter_mut().filter(|target| target.status == Status::Spare) {
-            target.status = Status::Waiting;
-            let read = Message::Read { id, replica: target.replica, key: request.operation.key };
-            fx.send(self.membership.address(target.node), read);
-        }
+        self.snitch.on_read(id, node, request.deadline(fx.config()), fx);
+        self.links.request(self.membership.address(node), request.message(id, replica, fx), fx);
     }
 
     pub(super) fn on_response(
@@ -307,33 +198,43 @@ impl Server {
         let is_sender =
             |target: &&mut Target| target.node == from && target.status == Status::Waiting;
         let Some(target) = request.targets.iter_mut().find(is_sender) else { return };
-        target.status = Status::Responded(0);
-        let is_met = request.tally.add(target.replica, fx.config()) && request.tally.missing == 0;
-        if let Message::ReadResponse { row, .. } = response {
-            target.status = Status::Responded(row.digest());
-            request.row.merge(row);
-        } else if let Some(transaction) = &mut request.transaction {
-            transaction.record(response);
+        if request.phase == Phase::Expiring {
+            return;
         }
         let is_rejected = matches!(response, Message::Reject { .. });
-        let is_over = if request.phase == Phase::Write {
-            if is_met {
-                request.succeed(fx);
+        let is_met = !is_rejected
+            && request.tally.add(target.replica, fx.config())
+            && request.tally.missing == 0;
+        target.status = Status::Responded(match (response, &mut request.transaction) {
+            (Message::ReadResponse { row, .. }, _) => {
+                request.row.merge(row);
+                row.digest()
             }
-            !request.has(Status::Waiting)
-        } else {
-            is_met || is_rejected
+            (_, Some(transaction)) => transaction.record(response),
+            _ => 0,
+        });
+        let waiting = request.count(Status::Waiting);
+        let is_over = match request.phase {
+            Phase::Write if !request.is_replay() => {
+                if is_met {
+                    request.succeed(&mut self.port, fx);
+                }
+                waiting == 0 && request.tally.missing == 0
+            }
+            Phase::Propose if request.is_replay() => {
+                is_met || waiting < request.tally.missing as usize
+            }
+            Phase::Propose => is_met || waiting == 0,
+            _ => is_met || is_rejected,
         };
         if is_over && let Some(request) = self.requests.remove(&id) {
             fx.disarm(Timer::RequestTimeout(id));
             match request.phase {
-                Phase::Write => {}
-                _ if is_rejected => self.back_off(request, fx),
-                _ if request.transaction.is_some() => self.advance_transaction(request, fx),
-                _ => {
+                Phase::Read | Phase::ReadRepair => {
                     fx.disarm(Timer::SpeculativeRetry(id));
                     self.finish_read(request, fx);
                 }
+                _ => self.advance_transaction(request, fx),
             }
         }
     }
@@ -354,27 +255,47 @@ impl Server {
                 fx.count("read_repairs", 1);
                 plot_repairs("read repair", request.tally.missing.into(), fx);
                 request.phase = Phase::ReadRepair;
-                return self.send_phase(request, fx);
+                self.send_phase(request, fx);
+                return;
             }
         }
-        if request.operation.kind == Kind::Remove {
-            return self.start_phase(request, Phase::Write, fx.config().write_consistency, fx);
+        self.record_latency(&request, fx);
+        if request.operation.is_read() {
+            let table = request.operation.key.table();
+            request.reply = table.reply(request.row.value(table));
+            request.succeed(&mut self.port, fx);
+        } else if request.transaction.is_some() {
+            self.propose_update(request, fx);
+        } else {
+            self.start_phase(request, Phase::Write, fx.config().write_consistency, fx);
         }
+    }
+
+    fn record_latency(&mut self, request: &Request, fx: &Fx<'_>) {
         let table = request.operation.key.table();
-        request.reply = table.reply(request.row.value(table));
-        request.succeed(fx);
+        self.latencies[table as usize].record(fx.now().since(request.read_started), fx);
     }
 
     /// A write that times out is not rolled back: hints spread it to the remaining replicas.
     pub(super) fn on_timeout(&mut self, id: u64, fx: &mut Fx<'_>) {
         let Some(mut request) = self.requests.remove(&id) else { return };
+        let is_write = request.phase == Phase::Write && !request.is_replay();
+        let is_hinted_now = is_write && fx.config().write_consistency == Level::Any;
         match request.phase {
             Phase::Backoff => return self.prepare(request, fx),
-            Phase::Write => self.hint_targets(&mut request, Status::Waiting, fx),
+            Phase::Expiring => return self.hint_targets(&mut request, Status::Waiting, fx),
+            Phase::Read | Phase::ReadRepair => self.record_latency(&request, fx),
+            _ if is_hinted_now => self.hint_targets(&mut request, Status::Waiting, fx),
             _ => {}
         }
         if request.tally.missing > 0 {
-            request.fail("timeouts", fx);
+            request.time_out(&mut self.port, fx);
+        }
+        if is_write && !is_hinted_now {
+            let reaped = next_tick(fx.now(), fx.config().callback_reaper_interval());
+            fx.arm(Timer::RequestTimeout(id), reaped.since(fx.now()));
+            request.phase = Phase::Expiring;
+            self.requests.insert(id, request);
         }
     }
 
@@ -384,7 +305,7 @@ impl Server {
                 && fx.config().write_consistency == Level::Any
                 && request.tally.add(target.replica, fx.config())
             {
-                request.succeed(fx);
+                request.succeed(&mut self.port, fx);
             }
         }
     }

@@ -1,159 +1,252 @@
-//! Lightweight transactions: Paxos among a key's replicas, in four round trips.
+//! Lightweight transactions: Paxos among a key's replicas, as with `paxos_variant: v1`.
 //!
-//! 1. Prepare: a quorum promises the ballot and reports what it accepted last.
-//! 2. Read: the current cell is the newer of the stored one and the last accepted one.
-//! 3. Propose: the update or, for a read or a failed condition, the current cell again. That
-//!    completes an unfinished proposal that was seen, and overrides one that was not.
-//! 4. Commit: a plain write of the chosen cell, unless the read found it stored.
+//! 1. Prepare: a quorum promises the ballot, and reports its last proposal and commit. The coordinator
+//!    completes an unfinished proposal, or spreads a commit that a replica lacks, and starts again.
+//! 2. Read, at a quorum.
+//! 3. Propose the update. A failed condition proposes nothing, which overrides any proposal that the
+//!    prepare did not see. A serial read does the same before it reads.
+//! 4. Commit the update.
 
 use rehearsal_protocols_common::ballot::Ballot;
 use rehearsal_sim::mutant;
-use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::service::Sequential;
 use rehearsal_sim::time::{LocalTime, Span};
 
 use super::consistency::Level;
-use super::coordinator::{Phase, Request};
+use super::links::Expiry;
+use super::request::{Phase, Request, Status};
 use super::row::{Cell, Row};
 use super::service::{Key, Reply, Tables};
 use super::storage::Record;
 use super::{Bug, Event, Fx, Message, Server, Timer};
 
+const MAX_BACKOFF: Span = Span::millis(100);
+const NO_UPDATE: Cell = Cell { column: 0, timestamp: 0, value: 0 };
+
+pub(super) type Proposal = Option<(Ballot, Cell)>;
+
 #[derive(Debug)]
 pub(super) struct Transaction {
-    started: LocalTime,
-    /// The current ballot or, during a backoff, the one that preempted it.
+    level: Level,
     pub(super) ballot: Ballot,
-    /// The proposal with the highest ballot among the promises.
-    accepted: Option<(Ballot, Cell)>,
+    prepared_at: LocalTime,
+    /// The highest round that this transaction has used or seen.
+    round: u64,
+    /// The latest among the promises.
+    accepted: Proposal,
+    committed: Proposal,
     /// The cell that the proposal replaces.
     base: Cell,
     pub(super) proposal: Cell,
+    pub(super) is_replay: bool,
+}
+
+fn ballot_of(proposal: Proposal) -> Ballot {
+    proposal.map_or(Ballot::ZERO, |(ballot, _)| ballot)
 }
 
 impl Transaction {
-    pub(super) fn record(&mut self, response: &Message) {
+    /// Returns the round of the commit in a promise.
+    pub(super) fn record(&mut self, response: &Message) -> u64 {
         match *response {
-            Message::Promise { accepted: Some(new), .. }
-                if self.accepted.is_none_or(|(ballot, _)| ballot < new.0) =>
-            {
-                self.accepted = Some(new);
+            Message::Promise { accepted, committed, .. } => {
+                for (own, new) in [(&mut self.accepted, accepted), (&mut self.committed, committed)]
+                {
+                    if ballot_of(new) > ballot_of(*own) {
+                        *own = new;
+                    }
+                }
+                return ballot_of(committed).round;
             }
-            Message::Reject { promised, .. } => self.ballot = promised,
+            Message::Reject { promised, .. } => self.round = self.round.max(promised.round),
             _ => {}
         }
+        0
     }
 }
 
 impl Server {
-    pub(super) fn prepare(&mut self, mut request: Box<Request>, fx: &mut Fx<'_>) {
-        let transaction = request.transaction.get_or_insert_with(|| {
-            let (started, base) = (fx.now(), Cell::default());
-            Box::new(Transaction {
-                started,
-                ballot: Ballot::ZERO,
-                accepted: None,
-                base,
-                proposal: base,
-            })
-        });
-        if fx.now().since(transaction.started) >= fx.config().cas_contention_timeout {
-            return request.fail("timeouts", fx);
-        }
-        let round = self.timestamp(fx).max(transaction.ballot.round + 1);
-        (transaction.ballot, transaction.accepted) = (Ballot { round, node: fx.me() }, None);
-        self.start_phase(request, Phase::Prepare, Level::Quorum, fx);
+    pub(super) fn begin_transaction(
+        &mut self,
+        mut request: Box<Request>,
+        level: Level,
+        fx: &mut Fx<'_>,
+    ) {
+        request.transaction = Some(Box::new(Transaction {
+            level,
+            ballot: Ballot::ZERO,
+            prepared_at: fx.now(),
+            round: 0,
+            accepted: None,
+            committed: None,
+            base: NO_UPDATE,
+            proposal: NO_UPDATE,
+            is_replay: false,
+        }));
+        self.prepare(request, fx);
     }
 
-    pub(super) fn back_off(&mut self, mut request: Box<Request>, fx: &mut Fx<'_>) {
-        let (id, longest) = (self.next_id(), Span(fx.config().cas_contention_timeout.0 / 10));
+    pub(super) fn prepare(&mut self, mut request: Box<Request>, fx: &mut Fx<'_>) {
+        let deadline = request.started + fx.config().cas_contention_timeout;
+        if fx.now() >= deadline.min(request.client_deadline) {
+            return request.time_out(&mut self.port, fx);
+        }
+        let Some(transaction) = &mut request.transaction else { return };
+        let round = self.clock.next(fx.wall()).max(transaction.round + 1);
+        (transaction.round, transaction.ballot) = (round, Ballot { round, node: fx.me() });
+        (transaction.accepted, transaction.committed) = (None, None);
+        (transaction.is_replay, transaction.prepared_at) = (false, fx.now());
+        let level = transaction.level;
+        self.start_phase(request, Phase::Prepare, level, fx);
+    }
+
+    fn back_off(&mut self, mut request: Box<Request>, fx: &mut Fx<'_>) {
+        let id = self.next_id();
         fx.count("cas_contentions", 1);
-        fx.arm(Timer::RequestTimeout(id), Span::ZERO..longest);
-        request.phase = Phase::Backoff;
+        fx.arm(Timer::RequestTimeout(id), Span::ZERO..MAX_BACKOFF);
+        (request.phase, request.may_take_effect) = (Phase::Backoff, false);
         self.requests.insert(id, request);
     }
 
-    /// Continues after a quorum has responded to a phase.
+    /// Continues after a prepare, a proposal or a commit has ended.
     pub(super) fn advance_transaction(&mut self, mut request: Box<Request>, fx: &mut Fx<'_>) {
-        let Some(&Transaction { ballot, base, proposal, .. }) = request.transaction.as_deref()
+        let Some(&Transaction { level, ballot, base, proposal, is_replay, .. }) =
+            request.transaction.as_deref()
         else {
             return;
         };
+        let missing = request.tally.missing;
         match request.phase {
-            Phase::Prepare => self.start_phase(request, Phase::Read, Level::Quorum, fx),
-            Phase::Read => self.propose(request, fx),
+            Phase::Write if is_replay => self.prepare(request, fx),
+            Phase::Write => {}
+            // Another coordinator may complete a proposal that some replicas have accepted.
+            Phase::Propose if !is_replay && (1..level.required(fx.config())).contains(&missing) => {
+                fx.count("cas_unknown_results", 1);
+                request.time_out(&mut self.port, fx);
+            }
+            _ if missing > 0 => self.back_off(request, fx),
+            Phase::Prepare => self.on_promised(request, fx),
+            _ if proposal == NO_UPDATE => self.finish_without_update(request, level, fx),
             _ => {
-                fx.note(Event::Chosen { key: request.operation.key, ballot, base, proposal });
-                let is_stored = request.row.get(0).copied().unwrap_or_default() == proposal;
-                if is_stored && request.reply != Reply::Applied {
-                    return request.succeed(fx);
+                // Transactions in different datacenters need not agree at `LOCAL_SERIAL`.
+                if !level.is_local() || fx.config().datacenters == 1 {
+                    fx.note(Event::Chosen { key: request.operation.key, ballot, base, proposal });
                 }
                 request.row = Row::One(proposal);
-                self.start_phase(request, Phase::Write, fx.config().write_consistency, fx);
+                let is_read = request.operation.is_read();
+                let level = if is_read { level } else { fx.config().write_consistency };
+                self.start_phase(request, Phase::Write, level, fx);
             }
         }
     }
 
-    fn propose(&mut self, mut request: Box<Request>, fx: &mut Fx<'_>) {
+    fn on_promised(&mut self, mut request: Box<Request>, fx: &mut Fx<'_>) {
         let Some(transaction) = &mut request.transaction else { return };
-        let stored = request.row.get(0).copied().unwrap_or_default();
-        let unfinished = transaction.accepted.filter(|(_, cell)| cell.supersedes(&stored));
-        fx.count("unfinished_proposal", unfinished.is_some().into());
-        let current = unfinished.map_or(stored, |(_, cell)| cell);
-        if !request.may_take_effect {
-            let (value, reply) = Tables::apply(&current.value, &request.operation);
-            (request.reply, request.may_take_effect) = (reply, reply == Reply::Applied);
-            let timestamp = transaction.ballot.round.max(current.timestamp + 1);
-            let update = Cell { column: 0, timestamp, value };
-            transaction.proposal = if request.may_take_effect { update } else { current };
-        } else if current != transaction.base && current != transaction.proposal {
-            // The preempted proposal may have been chosen and overwritten, so it cannot be retried.
-            return request.fail("timeouts", fx);
+        let Transaction { level, accepted, committed, prepared_at, .. } = **transaction;
+        if let Some((ballot, cell)) = accepted
+            && cell != NO_UPDATE
+            && ballot > ballot_of(committed)
+        {
+            fx.count("unfinished_proposal", 1);
+            (transaction.base, transaction.proposal, transaction.is_replay) = (cell, cell, true);
+            return self.start_phase(request, Phase::Propose, level, fx);
         }
-        transaction.base = current;
-        let is_skipped = match request.reply {
-            Reply::Applied => false,
-            Reply::NotApplied => mutant!(fx, Bug::FailedCasSkipsPropose, false, true),
-            _ => mutant!(fx, Bug::SerialReadSkipsPropose, false, true),
-        };
-        if is_skipped {
-            return request.succeed(fx);
+        transaction.proposal = NO_UPDATE;
+        if self.spread_commit(&request, committed, fx) {
+            // Without any latency, a commit that is always lost would stop the clock.
+            if fx.now() == prepared_at {
+                self.back_off(request, fx)
+            } else {
+                self.prepare(request, fx)
+            }
+        } else if !request.operation.is_read()
+            || mutant!(fx, Bug::SerialReadSkipsPropose, false, true)
+        {
+            self.start_phase(request, Phase::Read, level, fx);
+        } else {
+            self.start_phase(request, Phase::Propose, level, fx);
         }
-        self.start_phase(request, Phase::Propose, Level::Quorum, fx);
     }
 
-    /// Ballots come from clocks and can repeat, so an acceptor promises each one only once.
+    /// Sends the last commit to the promising replicas that lack it, and returns whether any does.
+    fn spread_commit(&mut self, request: &Request, committed: Proposal, fx: &mut Fx<'_>) -> bool {
+        let Some((ballot, cell)) = committed else { return false };
+        let mut is_missing = false;
+        for target in &request.targets {
+            if matches!(target.status, Status::Responded(round) if round != ballot.round) {
+                let commit = Message::Write {
+                    id: 0,
+                    replica: target.replica,
+                    key: request.operation.key,
+                    row: Row::One(cell),
+                    commit: Some(ballot),
+                    expiry: Expiry::after(fx.config().write_request_timeout, fx),
+                };
+                fx.send(self.membership.address(target.node), commit);
+                is_missing = true;
+            }
+        }
+        is_missing
+    }
+
+    pub(super) fn propose_update(&mut self, mut request: Box<Request>, fx: &mut Fx<'_>) {
+        let Some(transaction) = &mut request.transaction else { return };
+        transaction.base = request.row.get(0).copied().unwrap_or_default();
+        let (value, reply) = Tables::apply(&transaction.base.value, &request.operation);
+        (request.reply, request.may_take_effect) = (reply, reply == Reply::Applied);
+        let level = transaction.level;
+        if request.may_take_effect {
+            transaction.proposal = Cell { column: 0, timestamp: transaction.ballot.round, value };
+        } else if mutant!(fx, Bug::FailedCasSkipsPropose, false, true) {
+            return request.succeed(&mut self.port, fx);
+        }
+        self.start_phase(request, Phase::Propose, level, fx);
+    }
+
+    fn finish_without_update(&mut self, request: Box<Request>, level: Level, fx: &mut Fx<'_>) {
+        if request.operation.is_read() {
+            self.start_phase(request, Phase::Read, level, fx);
+        } else {
+            request.succeed(&mut self.port, fx);
+        }
+    }
+
+    /// A round is a write timestamp, so an acceptor promises each one only once.
     pub(super) fn on_prepare(
         &mut self,
-        from: NodeId,
         id: u64,
         key: Key,
         ballot: Ballot,
         fx: &mut Fx<'_>,
-    ) {
-        let paxos = &mut self.storage.partition(key, fx).paxos;
-        if !paxos.prepare(ballot, true) {
-            return fx.send_synced(from, Message::Reject { id, promised: paxos.promised });
+    ) -> Message {
+        let partition = self.storage.partition(key, fx);
+        let promised = partition.paxos.promised.max(ballot_of(partition.committed));
+        if ballot.round <= promised.round {
+            return Message::Reject { id, promised };
         }
-        fx.append(Record::Paxos(key, *paxos));
-        fx.send_synced(from, Message::Promise { id, accepted: paxos.accepted });
+        partition.paxos.prepare(ballot, true);
+        self.log.add(Record::Paxos(key, partition.paxos));
+        Message::Promise { id, accepted: partition.paxos.accepted, committed: partition.committed }
     }
 
     pub(super) fn on_propose(
         &mut self,
-        from: NodeId,
         id: u64,
         key: Key,
-        (ballot, cell): (Ballot, Cell),
+        ballot: Ballot,
+        cell: Cell,
         fx: &mut Fx<'_>,
-    ) {
-        let paxos = &mut self.storage.partition(key, fx).paxos;
+    ) -> Option<Message> {
+        let partition = self.storage.partition(key, fx);
+        let (paxos, committed) = (&mut partition.paxos, ballot_of(partition.committed));
         let promised = paxos.promised;
-        if !paxos.accept(ballot, cell) {
-            return fx.send(from, Message::Reject { id, promised });
+        if ballot < committed || !paxos.accept(ballot, cell) {
+            // A rejection must be certain, and an earlier copy of a datagram may have been accepted.
+            let is_certain = self.links.is_reliable || ballot_of(paxos.accepted) < ballot;
+            return is_certain.then_some(Message::Reject { id, promised: promised.max(committed) });
         }
         mutant!(fx, Bug::LwtAcceptKeepsPromise, (), paxos.promised = promised);
-        fx.append(Record::Paxos(key, *paxos));
-        fx.send_synced(from, Message::Accepted { id });
+        self.log.add(Record::Paxos(key, *paxos));
+        Some(Message::Accepted { id })
     }
 }

@@ -7,6 +7,8 @@ use rehearsal_sim::kinds;
 use rehearsal_sim::protocol::{self, NodeId};
 use rehearsal_sim::service::Outcome;
 
+use super::links::Expiry;
+use super::lwt::Proposal;
 use super::repair::MerkleTree;
 use super::row::{Cell, Row};
 use super::service::{Key, Operation, Reply};
@@ -14,12 +16,30 @@ use super::storage::Record;
 
 pub(super) type Rows = Vec<(Key, Row)>;
 
+/// Why a coordinator has not executed a query.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Refusal {
+    Unavailable,
+    Overloaded,
+}
+
 /// A response repeats the `id` of its request. If `replica` is not the receiver, the receiver
 /// substitutes for that replica in a sloppy quorum.
 #[derive(Clone, Debug)]
 pub(crate) enum Message {
     Gossip(gossiper::Message),
+    Echo,
+    EchoAck {
+        generation: u64,
+    },
+    Shutdown {
+        generation: u64,
+    },
+    /// A client's first message on a connection, or its heartbeat.
     Connect,
+    /// The CQL port is closed.
+    Closed,
+    NodeUp(NodeId),
     Ready {
         generation: u64,
     },
@@ -28,16 +48,24 @@ pub(crate) enum Message {
         call: CallId,
         generation: u64,
         operation: Operation,
+        timestamp: Option<u64>,
     },
     Result {
         call: CallId,
         outcome: Outcome<Reply>,
     },
+    Refused {
+        call: CallId,
+        cause: Refusal,
+    },
+    /// `commit` is the ballot of a lightweight transaction.
     Write {
         id: u64,
         replica: NodeId,
         key: Key,
         row: Row,
+        commit: Option<Ballot>,
+        expiry: Expiry,
     },
     WriteAck {
         id: u64,
@@ -46,6 +74,7 @@ pub(crate) enum Message {
         id: u64,
         replica: NodeId,
         key: Key,
+        expiry: Expiry,
     },
     ReadResponse {
         id: u64,
@@ -55,16 +84,19 @@ pub(crate) enum Message {
         id: u64,
         key: Key,
         ballot: Ballot,
+        expiry: Expiry,
     },
     Promise {
         id: u64,
-        accepted: Option<(Ballot, Cell)>,
+        accepted: Proposal,
+        committed: Proposal,
     },
     Propose {
         id: u64,
         key: Key,
         ballot: Ballot,
         cell: Cell,
+        expiry: Expiry,
     },
     Accepted {
         id: u64,
@@ -77,6 +109,7 @@ pub(crate) enum Message {
     Hints {
         id: u64,
         rows: Rows,
+        expiry: Expiry,
     },
     HintsAck {
         id: u64,
@@ -121,7 +154,26 @@ kinds!(Message {
     RepairRows,
     Replace,
     Handover,
+    Echo,
+    EchoAck,
+    Shutdown,
+    Closed,
+    NodeUp,
+    Refused,
 });
+
+impl Message {
+    pub(super) fn expiry(&self) -> Option<Expiry> {
+        match *self {
+            Message::Write { expiry, .. }
+            | Message::Read { expiry, .. }
+            | Message::Prepare { expiry, .. }
+            | Message::Propose { expiry, .. }
+            | Message::Hints { expiry, .. } => Some(expiry),
+            _ => None,
+        }
+    }
+}
 
 impl protocol::Message for Message {
     fn size(&self) -> u32 {

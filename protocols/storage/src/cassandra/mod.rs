@@ -7,45 +7,72 @@
 
 mod bugs;
 mod checks;
-mod client;
+mod commit_log;
 mod config;
 mod consistency;
 mod coordinator;
+mod driver;
 mod hints;
 mod key_map;
+mod latency;
+mod lifecycle;
+mod links;
 mod lwt;
 mod membership;
 mod message;
+mod port;
 mod repair;
+mod replica;
+mod request;
 mod review;
 mod ring;
 mod row;
 mod server;
 mod service;
 mod storage;
+mod values;
 
 use rehearsal_protocols_common::disk;
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::authoring::ClientServer as Role;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::history::CallId;
-use rehearsal_sim::protocol::{Boot, Input, Probe, Protocol, Reach, Standing};
+use rehearsal_sim::protocol::{
+    Boot, ConnectionEvent, Input, NodeId, Probe, Protocol, Reach, Standing,
+};
+use rehearsal_sim::time::{LocalTime, Span};
 use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 use rehearsal_sim::{declare, kinds};
 
 use self::bugs::Bug;
 use self::checks::Event;
-use self::client::Client;
+use self::driver::Client;
+use self::lifecycle::Mode;
 use self::message::Message;
 use self::server::Server;
 
 type Fx<'a> = Effects<'a, Cassandra>;
 
+fn servers(fx: &Fx<'_>) -> u32 {
+    fx.all(Role::Server).last().map_or(1, |last| last.0 + 1)
+}
+
+/// The next run of a periodic task.
+fn next_tick(now: LocalTime, period: Span) -> LocalTime {
+    now + Span(period.0 - now.0 % period.0)
+}
+
+fn shuffle<T>(items: &mut [T], fx: &mut Fx<'_>) {
+    for last in 1..items.len() {
+        items.swap(last, usize::try_from(fx.pick(last as u64 + 1)).unwrap_or(last));
+    }
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Timer {
     ClientTimeout(CallId),
-    Reconnect,
+    Connection(NodeId),
     RequestTimeout(u64),
     SpeculativeRetry(u64),
     Gossip,
@@ -53,10 +80,16 @@ pub(crate) enum Timer {
     Compaction,
     Repair,
     Replace,
+    CommitLogSynced,
+    CommitLogMarker,
+    FlushHints,
+    DispatchHints,
+    SendHints(NodeId),
+    Lifecycle,
 }
 kinds!(Timer {
     ClientTimeout,
-    Reconnect,
+    Connection,
     RequestTimeout,
     SpeculativeRetry,
     Gossip,
@@ -64,12 +97,18 @@ kinds!(Timer {
     Compaction,
     Repair,
     Replace,
+    CommitLogSynced,
+    CommitLogMarker,
+    FlushHints,
+    DispatchHints,
+    SendHints,
+    Lifecycle,
 });
 
 #[derive(Debug)]
 pub(crate) enum Cassandra {
     Server(Box<Server>),
-    Client(Client),
+    Client(Box<Client>),
     /// A server with a corrupt commit log, which stays out of the cluster.
     Damaged,
 }
@@ -89,6 +128,7 @@ impl Protocol for Cassandra {
         INVARIANTS = checks::INVARIANTS
     );
     const IS_CONNECTED: bool = true;
+    const USES_CONNECTIONS: bool = true;
     const RANKS: &'static [&'static str] = &[disk::DAMAGED];
     const METRICS: &'static [&'static str] = &[
         "reads",
@@ -110,6 +150,12 @@ impl Protocol for Cassandra {
         "tombstones_purged",
         "cas_contentions",
         "counter_max",
+        "cas_unknown_results",
+        "client_timeouts",
+        "driver_retries",
+        "connections_lost",
+        "dropped_messages",
+        "overloads",
         "marked_down",
         "detection_ms_max",
     ];
@@ -129,10 +175,7 @@ impl Protocol for Cassandra {
         Probe { name: "read_repairs", sentence: "a read updated a stale replica" },
         Probe { name: "rows_repaired", sentence: "a Merkle repair changed a row" },
         Probe { name: "sloppy_writes", sentence: "a substitute accepted a write for a replica" },
-        Probe {
-            name: "unavailables",
-            sentence: "a coordinator refused a request for lack of live replicas",
-        },
+        Probe { name: "unavailables", sentence: "a call failed for lack of live replicas" },
         Probe {
             name: "unfinished_proposal",
             sentence: "a lightweight transaction found an accepted proposal that was not committed",
@@ -144,14 +187,15 @@ impl Protocol for Cassandra {
         Some(
             Uses::default()
                 .on(Feature::Disk, &[Role::Server])
-                .on(Feature::WallClock, &[Role::Server])
-                .with(Feature::Keys),
+                .with(Feature::WallClock)
+                .with(Feature::Keys)
+                .linux_tcp(),
         )
     }
 
     fn boot(boot: Boot<'_, Self>, fx: &mut Fx<'_>) -> Self {
         if boot.role == Role::Client {
-            return Self::Client(Client::new(fx));
+            return Self::Client(Box::new(Client::new(fx)));
         }
         let Some(records) = disk::restore(boot.disk, fx) else {
             fx.note(Event::Damaged);
@@ -163,13 +207,41 @@ impl Protocol for Cassandra {
     fn step(&mut self, input: Input<Self>, fx: &mut Fx<'_>) {
         match self {
             Self::Server(server) => server.step(input, fx),
-            Self::Client(client) => client.step(&input, fx),
+            Self::Client(client) => client.step(input, fx),
+            Self::Damaged => {
+                if let Input::Message { from, body: Message::Connect | Message::Query { .. } } =
+                    input
+                {
+                    fx.send(from, Message::Closed);
+                }
+            }
+        }
+    }
+
+    fn connection(&mut self, peer: NodeId, event: ConnectionEvent, fx: &mut Fx<'_>) {
+        match self {
+            Self::Server(server) => server.links.on_event(peer, event),
+            Self::Client(client) => client.connection(peer, event, fx),
             Self::Damaged => {}
         }
     }
 
+    fn stop(&mut self, fx: &mut Fx<'_>) {
+        if let Self::Server(server) = self { server.stop(fx) } else { fx.exit("SIGTERM") }
+    }
+
+    fn is_healthy(&self) -> bool {
+        match self {
+            Self::Server(server) => {
+                server.mode == Mode::Serving && server.membership.marked_down().next().is_none()
+            }
+            Self::Client(_) => true,
+            Self::Damaged => false,
+        }
+    }
+
     fn page_cache(&self) -> Vec<Self::Record> {
-        if let Self::Server(server) = self { server.storage.unsynced() } else { Vec::new() }
+        if let Self::Server(server) = self { server.log.page_cache() } else { Vec::new() }
     }
 
     fn standing(&self) -> Standing {

@@ -8,6 +8,7 @@ use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
 
 use super::message::Rows;
+use super::storage::Record;
 use super::{Bug, Event, Fx, Message, Server, Timer};
 
 const MAX_DEPTH: u32 = 15;
@@ -71,7 +72,7 @@ impl Server {
         let (id, rows) = (self.next_id(), self.shared_digests(peer));
         let tree = MerkleTree::new(&rows, (2 * rows.len() + 1).ilog2().min(MAX_DEPTH));
         fx.note(Event::RepairStarted { id, peer });
-        fx.send(self.membership.address(peer), Message::RepairTree { id, tree });
+        self.links.request(self.membership.address(peer), Message::RepairTree { id, tree }, fx);
     }
 
     pub(super) fn on_repair_message(&mut self, from: NodeId, message: Message, fx: &mut Fx<'_>) {
@@ -115,9 +116,11 @@ impl Server {
     }
 
     fn apply_repair(&mut self, mut rows: Rows, fx: &mut Fx<'_>) {
-        for (_, row) in &mut rows {
+        for (key, row) in &mut rows {
             mutant!(fx, Bug::RepairSkipsTombstones, (), *row = row.without_tombstones());
+            self.log.add(Record::Row(*key, row.clone()));
         }
+        self.log.finish_write(fx);
         let count = self.apply_missed(&rows, "Merkle repair", fx);
         fx.count("rows_repaired", count);
     }

@@ -5,8 +5,9 @@ use rehearsal_sim::protocol::{self, Remark};
 use rehearsal_sim::random::Stream;
 use rehearsal_sim::time::Span;
 
-use super::config::{CommitLogSync, Config, ReadRepair};
+use super::config::{CommitLogSync, Config, LoadBalancing, ReadRepair, RetryPolicy, Timestamps};
 use super::consistency::Level;
+use super::values::Speculation;
 
 /// Every server has its own ring, and a failure detector for each peer.
 const MAX_SERVERS: u64 = 1000;
@@ -30,7 +31,8 @@ impl Config {
             ("num_tokens", self.num_tokens, 1),
             ("datacenters", self.datacenters, 1),
             ("racks", self.racks, 1),
-            ("hinted_handoff_throttle_in_kb", self.hinted_handoff_throttle_in_kb, 1),
+            ("native_transport_max_threads", self.native_transport_max_threads, 1),
+            ("concurrent_writes", self.concurrent_writes, 2),
             ("phi_convict_threshold", self.phi_convict_threshold, 5),
         ];
         let help = "remove the setting to use the default";
@@ -44,14 +46,69 @@ impl Config {
         let mut warn = |key, help| {
             remarks.push(Remark { is_error: false, ..error(key, "has no effect", help) });
         };
-        if self.is_batch() && self.commitlog_sync_period != default.commitlog_sync_period {
+        if self.commitlog_sync != CommitLogSync::Periodic
+            && self.commitlog_sync_period != default.commitlog_sync_period
+        {
             warn("commitlog_sync_period", "set `commitlog_sync = \"periodic\"`");
         }
         if !self.hinted_handoff_enabled {
-            differing!(self, default, max_hint_window, hinted_handoff_throttle_in_kb)
-                .for_each(|key| warn(key, "set `hinted_handoff_enabled = true`"));
+            differing!(
+                self,
+                default,
+                max_hint_window,
+                hint_window_persistent_enabled,
+                hinted_handoff_throttle,
+                hinted_handoff_throttle_in_kb,
+                hints_flush_period,
+                hints_dispatch_interval
+            )
+            .for_each(|key| warn(key, "set `hinted_handoff_enabled = true`"));
+        }
+        if self.load_balancing == LoadBalancing::Pinned {
+            differing!(self, default, slow_replica_avoidance, default_idempotence)
+                .for_each(|key| warn(key, "a pinned client has no other coordinator"));
+        } else if self.retry_policy == RetryPolicy::Fallthrough && self.default_idempotence {
+            warn("default_idempotence", "set `retry_policy = \"default\"`");
+        }
+        if self.write_consistency.is_serial() {
+            differing!(self, default, serial_consistency)
+                .for_each(|key| warn(key, "`write_consistency` sets the serial level"));
+        }
+        for (key, timeout) in [
+            ("read_request_timeout", self.read_request_timeout),
+            ("write_request_timeout", self.write_request_timeout),
+            ("cas_contention_timeout", self.cas_contention_timeout),
+        ] {
+            if timeout > self.native_transport_timeout.max(default.native_transport_timeout) {
+                let problem = "exceeds `native_transport_timeout`, which ends a query first";
+                let remark = error(key, problem, "raise `native_transport_timeout`");
+                remarks.push(Remark { is_error: false, ..remark });
+            }
         }
         remarks
+    }
+
+    fn zero_periods(&self) -> impl Iterator<Item = Remark> {
+        let periods = [
+            ("read_request_timeout", Some(self.read_request_timeout)),
+            ("write_request_timeout", Some(self.write_request_timeout)),
+            ("cas_contention_timeout", Some(self.cas_contention_timeout)),
+            ("client_timeout", Some(self.client_timeout)),
+            ("heartbeat_interval", Some(self.heartbeat_interval)),
+            ("reconnection_base_delay", Some(self.reconnection_base_delay)),
+            ("native_transport_timeout", Some(self.native_transport_timeout)),
+            ("dynamic_snitch_update_interval", Some(self.dynamic_snitch_update_interval)),
+            ("dynamic_snitch_reset_interval", Some(self.dynamic_snitch_reset_interval)),
+            ("commitlog_sync_period", Some(self.commitlog_sync_period)),
+            ("commitlog_sync_group_window", Some(self.commitlog_sync_group_window)),
+            ("hints_flush_period", Some(self.hints_flush_period)),
+            ("hints_dispatch_interval", Some(self.hints_dispatch_interval)),
+            ("compaction_interval", Some(self.compaction_interval)),
+            ("gossip_interval", Some(self.gossip_interval)),
+            ("repair_interval", self.repair_interval),
+        ];
+        let zero = periods.into_iter().filter(|(_, period)| *period == Some(Span::ZERO));
+        zero.map(|(key, _)| error(key, "cannot be zero", "use at least \"1ms\""))
     }
 }
 
@@ -64,19 +121,21 @@ impl protocol::Config for Config {
             return remarks;
         }
         remarks.extend(self.ignored_settings());
-        for (key, period) in [
-            ("read_request_timeout", Some(self.read_request_timeout)),
-            ("write_request_timeout", Some(self.write_request_timeout)),
-            ("cas_contention_timeout", Some(self.cas_contention_timeout)),
-            ("client_timeout", Some(self.client_timeout)),
-            ("commitlog_sync_period", Some(self.commitlog_sync_period)),
-            ("compaction_interval", Some(self.compaction_interval)),
-            ("gossip_interval", Some(self.gossip_interval)),
-            ("repair_interval", self.repair_interval),
-        ] {
-            if period == Some(Span::ZERO) {
-                remarks.push(error(key, "cannot be zero", "use at least \"1ms\""));
-            }
+        remarks.extend(self.zero_periods());
+        if self.reconnection_max_delay < self.reconnection_base_delay {
+            let problem = "is shorter than `reconnection_base_delay`";
+            remarks.push(error("reconnection_max_delay", problem, "raise it"));
+        }
+        if self.hinted_handoff_throttle.is_some()
+            && self.hinted_handoff_throttle_in_kb != Config::default().hinted_handoff_throttle_in_kb
+        {
+            let problem = "is the old name of `hinted_handoff_throttle`";
+            remarks.push(error("hinted_handoff_throttle_in_kb", problem, "set only one of them"));
+        }
+        if !self.serial_consistency.is_serial() {
+            let (problem, help) =
+                ("must be SERIAL or LOCAL_SERIAL", "commits use `write_consistency`");
+            remarks.push(error("serial_consistency", problem, help));
         }
         for (key, level) in [
             ("read_consistency", self.read_consistency),
@@ -133,6 +192,7 @@ impl protocol::Config for Config {
             replication_factor,
             read_consistency,
             write_consistency,
+            serial_consistency,
             num_tokens,
             datacenters,
             racks,
@@ -148,8 +208,9 @@ impl protocol::Config for Config {
     }
 
     fn vary(self, random: &mut Stream, _: Span) -> Config {
+        let is_serial = self.read_consistency.is_serial();
         let (read_consistency, write_consistency) = match random.below(8) {
-            _ if self.read_consistency == Level::Serial => (Level::Serial, self.write_consistency),
+            _ if is_serial => (self.read_consistency, self.write_consistency),
             0 => (Level::Count(1), Level::All),
             1 => (Level::All, Level::LocalOne),
             2 => (Level::LocalQuorum, Level::EachQuorum),
@@ -160,9 +221,27 @@ impl protocol::Config for Config {
         Config {
             read_consistency,
             write_consistency,
-            commitlog_sync: if rarely() { CommitLogSync::Periodic } else { self.commitlog_sync },
+            // A periodic log can lose Paxos state, and with it linearizability.
+            commitlog_sync: if rarely() && !is_serial {
+                CommitLogSync::Periodic
+            } else {
+                self.commitlog_sync
+            },
             read_repair: if rarely() { ReadRepair::None } else { self.read_repair },
-            speculative_retry: if rarely() { Span::ZERO } else { self.speculative_retry },
+            speculative_retry: if rarely() {
+                Speculation::ALL_AT_ONCE
+            } else {
+                self.speculative_retry
+            },
+            load_balancing: if rarely() { LoadBalancing::Preferred } else { self.load_balancing },
+            default_idempotence: rarely(),
+            timestamps: if rarely() { Timestamps::Server } else { self.timestamps },
+            concurrent_writes: if rarely() { 2 } else { self.concurrent_writes },
+            native_transport_max_threads: if rarely() {
+                8
+            } else {
+                self.native_transport_max_threads
+            },
             sloppy_quorum: rarely() && self.hinted_handoff_enabled,
             hybrid_clock: rarely(),
             num_tokens: [1, 4, 16][random.index(3)],

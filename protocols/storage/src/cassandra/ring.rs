@@ -9,10 +9,15 @@ use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::view::View;
 
 use super::config::Config;
+use super::service::Key;
 
 /// The token of `Murmur3Partitioner`, as an unsigned number.
-pub(super) fn token(key: &str) -> u64 {
+fn token(key: &str) -> u64 {
     murmur3_128(key.as_bytes(), 0)[0]
+}
+
+pub(super) fn key_token(key: Key) -> u64 {
+    token(&format!("{key:?}"))
 }
 
 #[derive(Debug)]

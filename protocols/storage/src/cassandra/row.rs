@@ -13,8 +13,24 @@ use std::sync::Arc;
 use std::{fmt, slice};
 
 use rehearsal_protocols_common::digest::mix;
+use rehearsal_sim::time::LocalTime;
 
 use super::service::Table;
+
+/// Generates write timestamps in microseconds, which increase until the process restarts.
+#[derive(Debug, Default)]
+pub(super) struct Clock(u64);
+
+impl Clock {
+    pub(super) fn next(&mut self, wall: LocalTime) -> u64 {
+        self.0 = (wall.0 / 1000).max(self.0 + 1);
+        self.0
+    }
+
+    pub(super) fn observe(&mut self, row: &Row) {
+        self.0 = row.cells().iter().map(|cell| cell.timestamp).fold(self.0, u64::max);
+    }
+}
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Cell {

@@ -1,14 +1,17 @@
-//! A server's partitions, its commit log and compaction.
+//! A server's partitions, their recovery and compaction.
 
 use rehearsal_protocols_common::acceptor::AcceptorState;
+use rehearsal_protocols_common::ballot::Ballot;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::view::View;
 
+use super::config::CommitLogSync;
 use super::hints::Hint;
 use super::key_map::KeyMap;
+use super::lwt::Proposal;
 use super::message::Rows;
-use super::ring::{TokenRing, token};
+use super::ring::{TokenRing, key_token};
 use super::row::{Cell, Row};
 use super::service::{Key, Table};
 use super::{Bug, Event, Fx, Server, Timer};
@@ -17,6 +20,7 @@ use super::{Bug, Event, Fx, Server, Timer};
 pub(crate) enum Record {
     Row(Key, Row),
     Paxos(Key, AcceptorState<Cell>),
+    Committed(Key, Ballot, Cell),
     Hint(NodeId, Hint),
     /// The replica has acknowledged all hints up to this ID.
     HintsDelivered(NodeId, u64),
@@ -30,17 +34,23 @@ pub(super) struct Partition {
     pub(super) replicas: Vec<NodeId>,
     pub(super) row: Row,
     pub(super) paxos: AcceptorState<Cell>,
+    pub(super) committed: Proposal,
     /// The increments that this process has coordinated.
     pub(super) shard: u64,
-    is_unsynced: bool,
+}
+
+impl Partition {
+    pub(super) fn commit(&mut self, ballot: Ballot, cell: Cell) {
+        if self.committed.is_none_or(|(last, _)| last < ballot) {
+            self.committed = Some((ballot, cell));
+        }
+    }
 }
 
 #[derive(Debug)]
 pub(super) struct Storage {
     pub(super) ring: TokenRing,
     partitions: KeyMap<Partition>,
-    /// Keys written since the last periodic sync.
-    unsynced: Vec<Key>,
 }
 
 /// Tombstones and hints with lower timestamps are older than `gc_grace_seconds`.
@@ -48,16 +58,23 @@ pub(super) fn gc_horizon(fx: &Fx<'_>) -> u64 {
     (fx.wall().0 / 1000).saturating_sub(u64::from(fx.config().gc_grace_seconds) * 1_000_000)
 }
 
+/// A row without its tombstones below the horizon, if it has any.
+fn purged(row: &Row, horizon: u64) -> Option<Row> {
+    let is_expired = |cell: &Cell| cell.is_tombstone() && cell.timestamp < horizon;
+    let keep = |cell: Cell| (!is_expired(&cell)).then_some(cell);
+    row.cells().iter().any(is_expired).then(|| row.filter_map(&keep))
+}
+
 impl Storage {
     pub(super) fn new(ring: TokenRing) -> Storage {
-        Storage { ring, partitions: KeyMap::default(), unsynced: Vec::new() }
+        Storage { ring, partitions: KeyMap::default() }
     }
 
     pub(super) fn partition(&mut self, key: Key, fx: &mut Fx<'_>) -> &mut Partition {
         let partition = self.partitions.entry(key);
         if partition.replicas.is_empty() {
             let distinct = mutant!(fx, Bug::ReplicasShareNode, true, false);
-            partition.token = token(&format!("{key:?}"));
+            partition.token = key_token(key);
             partition.replicas = self.ring.replicas(partition.token, distinct, fx.config());
             fx.note(Event::Placed { key, replicas: partition.replicas.clone() });
         }
@@ -74,46 +91,25 @@ impl Storage {
         included.map(|(key, partition)| (*key, partition.row.clone())).collect()
     }
 
-    pub(super) fn sync(&mut self, fx: &mut Fx<'_>) {
-        fx.arm(Timer::CommitLogSync, fx.config().commitlog_sync_period);
-        while let Some(key) = self.unsynced.pop() {
-            let partition = self.partition(key, fx);
-            partition.is_unsynced = false;
-            fx.append(Record::Row(key, partition.row.clone()));
-        }
-    }
-
-    /// The commit log entries that are written but not synced.
-    pub(super) fn unsynced(&self) -> Vec<Record> {
-        let unsynced = self.partitions.iter().filter(|(_, partition)| partition.is_unsynced);
-        unsynced.map(|(key, partition)| Record::Row(*key, partition.row.clone())).collect()
-    }
-
-    pub(super) fn snapshot(&self) -> Vec<Record> {
-        let mut records = Vec::new();
-        for (key, Partition { row, paxos, .. }) in self.partitions.iter() {
-            if *row != Row::Empty {
-                records.push(Record::Row(*key, row.clone()));
-            }
-            if *paxos != AcceptorState::default() {
-                records.push(Record::Paxos(*key, *paxos));
-            }
-        }
-        records
-    }
-
     pub(super) fn view(&self, view: &mut View) {
         let describe = |(key, partition): &(Key, Partition)| {
             format!("{key:?}={:?}", key.table().reply(partition.row.value(key.table())))
         };
         view.field("first_rows", Vec::from_iter(self.stored().take(4).map(describe)).join(" "));
-        view.field("unsynced_rows", self.unsynced.len());
         self.ring.view(view);
     }
 }
 
 impl Server {
-    /// Merges a row into this replica and logs it. Returns whether the replica changed.
+    /// A replica omits expired tombstones from its response, even before compaction removes them.
+    pub(super) fn read(&mut self, key: Key, fx: &mut Fx<'_>) -> Row {
+        let (horizon, row) = (gc_horizon(fx), &self.storage.partition(key, fx).row);
+        let Some(row) = purged(row, horizon) else { return row.clone() };
+        fx.note(Event::Purged { key, horizon });
+        row
+    }
+
+    /// Merges a row into this replica. Returns whether the replica changed.
     pub(super) fn apply(&mut self, key: Key, row: &Row, fx: &mut Fx<'_>) -> bool {
         self.observe(row, fx);
         let partition = self.storage.partition(key, fx);
@@ -134,11 +130,6 @@ impl Server {
         if key.table() == Table::Counters {
             fx.gauge("counter", partition.row.value(Table::Counters).cast_signed());
         }
-        if fx.config().is_batch() {
-            fx.append(Record::Row(key, row));
-        } else if !std::mem::replace(&mut partition.is_unsynced, true) {
-            self.storage.unsynced.push(key);
-        }
         true
     }
 
@@ -151,15 +142,19 @@ impl Server {
                     self.storage.partition(*key, fx).row.merge(row);
                 }
                 Record::Paxos(key, state) => self.storage.partition(*key, fx).paxos = *state,
-                Record::Hint(replica, hint) => self.hints.push(*replica, hint.clone()),
+                Record::Committed(key, ballot, cell) => {
+                    self.storage.partition(*key, fx).commit(*ballot, *cell);
+                }
+                Record::Hint(replica, hint) => self.hints.restore(*replica, hint),
                 Record::HintsDelivered(replica, id) => _ = self.hints.remove_up_to(*replica, *id),
                 Record::OwnsTokens(owns) => self.membership.set_replica(*owns),
             }
         }
-        let may_have_lost_writes = fx.incarnation() > 0 && !fx.config().is_batch();
+        let may_have_lost_writes =
+            fx.incarnation() > 0 && fx.config().commitlog_sync == CommitLogSync::Periodic;
         let quorums_intersect = fx.config().quorums_intersect();
         if may_have_lost_writes || !quorums_intersect {
-            fx.note(Event::StaleReadsAllowed { quorums_intersect });
+            fx.note(Event::StaleReadsAllowed { quorums_intersect, may_have_lost_writes });
         }
         if self.membership.is_replica {
             let position = self.membership.position(fx.me());
@@ -170,13 +165,16 @@ impl Server {
     pub(super) fn compact(&mut self, fx: &mut Fx<'_>) {
         fx.arm(Timer::Compaction, fx.config().compaction_interval);
         let horizon = gc_horizon(fx);
-        let keep = |cell: Cell| (!cell.is_tombstone() || cell.timestamp >= horizon).then_some(cell);
         for (key, partition) in self.storage.partitions.iter_mut() {
-            mutant!(fx, Bug::PaxosStateExpires, (), partition.paxos = AcceptorState::default());
-            let purged = partition.row.cells().iter().filter(|cell| keep(**cell).is_none()).count();
-            if purged > 0 && self.membership.is_replica {
-                partition.row = partition.row.filter_map(&keep);
-                fx.count("tombstones_purged", purged as u64);
+            if mutant!(fx, Bug::PaxosStateExpires, false, true) {
+                (partition.paxos, partition.committed) = (AcceptorState::default(), None);
+            }
+            if let Some(row) =
+                purged(&partition.row, horizon).filter(|_| self.membership.is_replica)
+            {
+                let count = partition.row.cells().len() - row.cells().len();
+                partition.row = row;
+                fx.count("tombstones_purged", count as u64);
                 fx.note(Event::Purged { key, horizon });
                 fx.note(Event::Stored { key, row: partition.row.clone() });
             }
@@ -184,8 +182,25 @@ impl Server {
         self.rewrite_log(fx);
     }
 
-    pub(super) fn rewrite_log(&self, fx: &mut Fx<'_>) {
-        let mut records = self.storage.snapshot();
+    /// The rows and Paxos state, including the writes that wait for the commit log.
+    pub(super) fn snapshot(&self) -> Vec<Record> {
+        let mut records = Vec::new();
+        for (key, Partition { row, paxos, committed, .. }) in self.storage.partitions.iter() {
+            if *row != Row::Empty {
+                records.push(Record::Row(*key, row.clone()));
+            }
+            if *paxos != AcceptorState::default() {
+                records.push(Record::Paxos(*key, *paxos));
+            }
+            records.extend(committed.map(|(ballot, cell)| Record::Committed(*key, ballot, cell)));
+        }
+        self.stage.snapshot(&mut records);
+        records
+    }
+
+    pub(super) fn rewrite_log(&mut self, fx: &mut Fx<'_>) {
+        self.log.discard();
+        let mut records = self.snapshot();
         self.hints.snapshot(&mut records);
         records.push(Record::OwnsTokens(self.membership.is_replica));
         fx.rewrite(records);

@@ -35,6 +35,7 @@ pub(crate) enum Event {
     /// A server has restarted with a periodic commit log, or the quorums do not intersect.
     StaleReadsAllowed {
         quorums_intersect: bool,
+        may_have_lost_writes: bool,
     },
     Chosen {
         key: Key,
@@ -51,7 +52,7 @@ pub(crate) enum Event {
         key: Key,
         row: Row,
     },
-    /// Compaction has dropped the tombstones with timestamps below `horizon`.
+    /// A read or a compaction has dropped the tombstones with timestamps below `horizon`.
     Purged {
         key: Key,
         horizon: u64,

@@ -46,7 +46,7 @@ fn before(versions: &[Version], nth: u64) -> &[Version] {
 #[derive(Default)]
 pub(super) struct Visibility {
     keys: KeyMap<History>,
-    /// The event number and time at which each call reached its coordinator.
+    /// The event number and time at which each call began.
     starts: Vec<(u64, SimTime)>,
     allows_stale_reads: bool,
     has_disjoint_quorums: bool,
@@ -137,8 +137,11 @@ impl Monitor<Event> for Visibility {
                     return violation(note.node, message);
                 }
             }
-            Event::Purged { key, horizon } => self.keys.entry(key).purged_before = horizon,
-            Event::StaleReadsAllowed { quorums_intersect } => {
+            Event::Purged { key, horizon } => {
+                let history = self.keys.entry(key);
+                history.purged_before = history.purged_before.max(horizon);
+            }
+            Event::StaleReadsAllowed { quorums_intersect, .. } => {
                 self.allows_stale_reads = true;
                 self.has_disjoint_quorums |= !quorums_intersect;
             }
