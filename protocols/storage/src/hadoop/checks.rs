@@ -9,7 +9,7 @@ use rehearsal_sim::sorted::SortedMap;
 
 use super::hdfs::namespace::Edit;
 use super::hdfs::placement::Layout;
-use super::hdfs::{BlockId, grow};
+use super::hdfs::{Block, BlockId, grow};
 use super::mapreduce::words;
 use super::{Event, Hadoop, Role};
 
@@ -21,9 +21,9 @@ pub(super) fn register(checks: &mut Checks<Hadoop>) {
     const QJM: &str = "HDFS High Availability Using the Quorum Journal Manager";
     let sentence = "all NameNodes commit the same edit at each transaction ID";
     checks.events("edit_logs_agree", sentence, edit_logs_agree).cite(QJM);
-    let sentence = "a file has at most one block under construction";
+    let sentence = "a file has at most one writer";
     checks.events("single_writer", sentence, single_writer).cite(HDFS);
-    let sentence = "acknowledged packets are durable, and a block's last replica is never deleted";
+    let sentence = "acknowledged packets are stored, and a block's last replica is never deleted";
     checks.events("no_block_lost", sentence, no_block_lost).cite(HDFS);
     let sentence = "a closed block contains every packet that was acknowledged to its writer";
     checks.events("acknowledged_data_kept", sentence, acknowledged_data_kept).cite(HDFS);
@@ -51,15 +51,14 @@ fn edit_logs_agree(log: &mut Vec<(Edit, EventRef)>, note: &Note<'_>, _: &Cluster
     .citing([*event])
 }
 
-/// One block for each file, according to the committed edits.
+/// Follows the committed edits, which every new active NameNode commits again.
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
-struct Files {
-    blocks: SortedMap<u64, (BlockId, EventRef)>,
+struct Log {
     next_txid: usize,
     epoch: u64,
 }
 
-impl Files {
+impl Log {
     /// Returns an edit the first time that it is committed.
     fn new_edit<'a>(&mut self, event: &'a Event) -> Option<&'a Edit> {
         let Event::EditCommitted { epoch, txid, edit } = event else { return None };
@@ -68,80 +67,96 @@ impl Files {
     }
 }
 
-fn single_writer(open: &mut Files, note: &Note<'_>, _: &Cluster<'_>) -> Checked {
-    match open.new_edit(note.event) {
-        Some(Edit::AddBlock { file, block, .. }) => {
-            let previous = open.blocks.insert(*file, (block.id, note.reference()));
-            holds!(
-                previous.is_none(),
-                "file {file} got block {} while another writer held its lease",
-                block.id
-            )
-            .citing(previous.map(|(_, added)| added))
+fn single_writer(
+    (log, open): &mut (Log, SortedMap<u64, EventRef>),
+    note: &Note<'_>,
+    _: &Cluster<'_>,
+) -> Checked {
+    match log.new_edit(note.event) {
+        Some(Edit::Open { file, .. }) => {
+            let previous = open.insert(*file, note.reference());
+            holds!(previous.is_none(), "file {file} was opened while another writer held its lease")
+                .citing(previous)
         }
-        Some(Edit::Close { file, .. }) => {
-            open.blocks.remove(file);
+        Some(Edit::Release(file)) => {
+            open.remove(file);
             Checked::Skipped
         }
         _ => Checked::Skipped,
     }
 }
 
-/// The second map has the file's last block at the start of each read.
+/// The ID and length of a last block.
+type Ends = SortedMap<u64, (BlockId, u32)>;
+
+/// The maps have the end of each file, and that at the start of each read.
 fn reads_are_current(
-    (closed, reads): &mut (Files, SortedMap<u64, BlockId>),
+    (log, files, reads): &mut (Log, Ends, Ends),
     note: &Note<'_>,
     _: &Cluster<'_>,
 ) -> Checked {
-    if let Some(Edit::Close { file, block }) = closed.new_edit(note.event)
-        && block.packets > 0
+    let end = |block: Block| (block.id, block.bytes);
+    if let Some(Edit::Close { file, block }) = log.new_edit(note.event)
+        && block.bytes > 0
     {
-        closed.blocks.insert(*file, (block.id, note.reference()));
+        files.insert(*file, end(*block));
     }
     match *note.event {
         Event::ReadStarted { op, file } => {
-            reads.extend(closed.blocks.get(&file).map(|latest| (op, latest.0)));
+            reads.extend(files.get(&file).map(|latest| (op, *latest)));
             Checked::Skipped
         }
         Event::BlockLocated { op, epoch, last } => match reads.remove(&op) {
             None => Checked::Skipped,
-            latest if last < latest && epoch < closed.epoch => Checked::Counted("stale_reads"),
-            latest => holds!(last >= latest, "{:?} was sent an outdated block", note.node),
+            latest if last.map(end) < latest && epoch < log.epoch => {
+                Checked::Counted("stale_reads")
+            }
+            latest => holds!(last.map(end) >= latest, "{:?} was sent an outdated block", note.node),
         },
         Event::BlockRead { block, replica } => holds!(
-            replica.packets >= block.packets,
-            "{:?} read only {} of the {} packets of block {}",
+            replica.bytes >= block.bytes,
+            "{:?} read only {} of the {} bytes of block {}",
             note.node,
-            replica.packets,
-            block.packets,
+            replica.bytes,
+            block.bytes,
             block.id
         ),
         _ => Checked::Skipped,
     }
 }
 
+/// The greatest length of a node's replica: ever, and since it was last deleted.
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct Stored {
     node: NodeId,
-    packets: u32,
-    is_deleted: bool,
+    longest: u32,
+    kept: u32,
+}
+
+fn replica_on(stored: &mut Vec<Stored>, node: NodeId, initial: u32) -> &mut Stored {
+    let at = stored.iter().position(|s| s.node == node).unwrap_or_else(|| {
+        stored.push(Stored { node, longest: initial, kept: initial });
+        stored.len() - 1
+    });
+    &mut stored[at]
 }
 
 /// Replicas on a failed disk still count: losing them is not the protocol's mistake.
 fn no_block_lost(blocks: &mut Vec<Vec<Stored>>, note: &Note<'_>, cluster: &Cluster<'_>) -> Checked {
     match note.event {
         Event::ReplicaStored(block) => {
-            let stored = Stored { node: note.node, packets: block.packets, is_deleted: false };
-            grow(blocks, block.id).push(stored);
+            let replica = replica_on(grow(blocks, block.id), note.node, 0);
+            replica.longest = replica.longest.max(block.bytes);
+            replica.kept = replica.kept.max(block.bytes);
             Checked::Skipped
         }
         Event::PacketAcknowledged { block, pipeline } => {
             let stored = grow(blocks, block.id);
-            let has = |node| stored.iter().any(|s| s.node == node && s.packets >= block.packets);
+            let has = |node| stored.iter().any(|s| s.node == node && s.longest >= block.bytes);
             holds!(
                 pipeline.iter().copied().all(has),
-                "packet {} of block {} was acknowledged before it was durable on all of {pipeline:?}",
-                block.packets,
+                "{} bytes of block {} were acknowledged before they were durable on all of {pipeline:?}",
+                block.bytes,
                 block.id
             )
         }
@@ -150,13 +165,11 @@ fn no_block_lost(blocks: &mut Vec<Vec<Stored>>, note: &Note<'_>, cluster: &Clust
             let layout = Layout::new(cluster.config(), datanodes.sum());
             let stored = grow(blocks, block.id);
             for node in layout.input(block.id) {
-                if stored.iter().all(|s| s.node != node) {
-                    stored.push(Stored { node, packets: block.packets, is_deleted: false });
-                }
+                replica_on(stored, node, block.bytes);
             }
-            stored.iter_mut().for_each(|s| s.is_deleted |= s.node == note.node);
+            replica_on(stored, note.node, 0).kept = 0;
             holds!(
-                stored.iter().any(|s| !s.is_deleted && s.packets >= block.packets),
+                stored.iter().any(|s| s.kept >= block.bytes),
                 "{:?} deleted the last replica of block {}",
                 note.node,
                 block.id
@@ -168,48 +181,56 @@ fn no_block_lost(blocks: &mut Vec<Vec<Stored>>, note: &Note<'_>, cluster: &Clust
 
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
 struct Writes {
+    log: Log,
     blocks: Vec<Write>,
-    failed_volumes: Vec<NodeId>,
+    /// The nodes that have lost their disk or their page cache.
+    lossy: Vec<NodeId>,
 }
 
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
 struct Write {
     acknowledged: u32,
-    pipeline: Vec<NodeId>,
+    /// The nodes of all its pipelines.
+    nodes: Vec<NodeId>,
     closed: Option<u32>,
     /// The latest acknowledgement, and the edit that closed the block.
     events: [EventRef; 2],
 }
 
 fn acknowledged_data_kept(writes: &mut Writes, note: &Note<'_>, _: &Cluster<'_>) -> Checked {
-    let id = match note.event {
-        Event::PacketAcknowledged { block, pipeline } => {
+    let id = match (note.event, writes.log.new_edit(note.event)) {
+        (Event::PacketAcknowledged { block, .. }, _) => {
             let write = grow(&mut writes.blocks, block.id);
-            (write.acknowledged, write.events[0]) = (block.packets, note.reference());
-            write.pipeline.clone_from(pipeline);
+            write.acknowledged = write.acknowledged.max(block.bytes);
+            write.events[0] = note.reference();
             block.id
         }
-        Event::EditCommitted { edit: Edit::Close { block, .. }, .. } => {
+        (_, Some(Edit::SetPipeline { block, nodes, .. })) => {
             let write = grow(&mut writes.blocks, block.id);
-            (write.closed, write.events[1]) = (Some(block.packets), note.reference());
+            write.nodes.retain(|node| !nodes.contains(node));
+            write.nodes.extend(nodes);
+            write.closed = None;
             block.id
         }
-        Event::VolumeFailed => {
-            writes.failed_volumes.push(note.node);
+        (_, Some(Edit::Close { block, .. })) => {
+            let write = grow(&mut writes.blocks, block.id);
+            (write.closed, write.events[1]) = (Some(block.bytes), note.reference());
+            block.id
+        }
+        (Event::VolumeFailed | Event::PageCacheLost, _) => {
+            writes.lossy.push(note.node);
             return Checked::Skipped;
         }
         _ => return Checked::Skipped,
     };
-    let Write { acknowledged, pipeline, closed, events } = &writes.blocks[id as usize];
+    let Write { acknowledged, nodes, closed, events } = &writes.blocks[id as usize];
     match closed {
-        // A failed disk loses both the data and the stamp that fences the writer.
-        Some(closed) if !pipeline.iter().any(|node| writes.failed_volumes.contains(node)) => {
-            holds!(
-                closed >= acknowledged,
-                "block {id} was closed with {closed} packets, but {acknowledged} were acknowledged"
-            )
-            .citing(*events)
-        }
+        // Such a node loses both the data and the stamp that fences the writer.
+        Some(closed) if !nodes.iter().any(|node| writes.lossy.contains(node)) => holds!(
+            closed >= acknowledged,
+            "block {id} was closed with {closed} bytes, but {acknowledged} were acknowledged"
+        )
+        .citing(*events),
         _ => Checked::Skipped,
     }
 }

@@ -12,8 +12,8 @@ use super::hdfs::placement::Policy;
 /// Declares the settings. Each line is `"name" field: Type = default, min..=max;`.
 macro_rules! settings {
     ($($(#[$doc:meta])* $name:literal $field:ident: $type:ty = $default:expr $(, $min:tt..=$max:tt)?;)*) => {
-        /// Names that start with `dfs`, `ha`, `mapreduce` or `yarn` have the units and defaults of
-        /// Apache Hadoop 3.4. The others describe the hardware, the data and the job.
+        /// Names that start with `dfs`, `ha`, `ipc`, `mapreduce` or `yarn` have the units and defaults
+        /// of Apache Hadoop 3.5. The others describe the hardware, the data, the writers and the job.
         #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
         #[serde(deny_unknown_fields, default)]
         #[schemars(extend("x-properties" = "fs.* io.* dfs.namenode.name.dir dfs.datanode.data.dir"))]
@@ -33,9 +33,15 @@ macro_rules! settings {
         }
 
         impl Config {
-            /// The name, value and minimum of every setting.
-            fn values(&self) -> Vec<(&'static str, u32, u32)> {
-                vec![$(($name, self.$field as u32, 0 $(+ $min)?)),*]
+            /// The name, value and minimum of every number.
+            fn numbers(&self) -> Vec<(&'static str, u32, u32)> {
+                vec![$($(($name, self.$field, $min),)?)*]
+            }
+
+            /// The names of the settings that differ.
+            fn differences(&self, other: &Config) -> impl Iterator<Item = &'static str> + use<> {
+                let all = [$(($name, self.$field != other.$field)),*];
+                all.into_iter().filter_map(|(name, differs)| differs.then_some(name))
             }
         }
     };
@@ -52,7 +58,17 @@ settings! {
     "input_blocks" input_blocks: u32 = 24, 1..=100_000;
     /// A DataNode's disk bandwidth in MB/s, shared by reads, writes, re-replication and shuffle.
     "disk_mb_per_s" disk_rate: u32 = 100, 1..=1_000_000;
+    /// What a writer calls after each write.
+    "append.sync" sync: Flush = Flush::Hsync;
+    /// Number of equal writes in one append.
+    "append.writes" writes: u32 = 1, 1..=100_000;
+    /// Milliseconds between those writes, during which the file and its pipeline stay open.
+    #[schemars(extend("x-unit" = "ms"))]
+    "append.pause" pause_ms: u32 = 0, 0..=86_400_000;
+    /// Whether an append starts a new block (`CreateFlag.NEW_BLOCK`) instead of filling the last one.
+    "append.new_block" new_block: bool = false;
     /// Block size in bytes.
+    #[schemars(extend("x-names" = "dfs.blocksize dfs.block.size"))]
     "dfs.blocksize" block_size: u32 = 134_217_728, 512..=2_147_483_648_u32;
     /// Replicas of each block.
     "dfs.replication" replication: u32 = 3, 1..=16;
@@ -60,52 +76,136 @@ settings! {
     #[schemars(extend("x-unit" = "s"))]
     "dfs.heartbeat.interval" heartbeat_s: u32 = 3, 1..=86_400;
     /// In milliseconds. A DataNode is dead after twice this time plus ten heartbeat intervals.
+    /// The NameNode checks that once in this time, rounded up to 5 s.
     #[schemars(extend("x-unit" = "ms"))]
+    #[schemars(extend("x-names" = "dfs.namenode.heartbeat.recheck-interval heartbeat.recheck.interval"))]
     "dfs.namenode.heartbeat.recheck-interval" recheck_ms: u32 = 300_000, 1..=86_400_000;
-    /// Milliseconds without a heartbeat after which a DataNode is stale.
-    #[schemars(extend("x-requires" = {
-        "dfs.namenode.avoid.read.stale.datanode": true,
-        "dfs.namenode.avoid.write.stale.datanode": true
-    }))]
+    /// Milliseconds without a heartbeat after which a DataNode is stale; at least three heartbeats.
+    /// Lease recovery skips stale nodes.
     #[schemars(extend("x-unit" = "ms"))]
     "dfs.namenode.stale.datanode.interval" stale_ms: u32 = 30_000, 1..=86_400_000;
     /// Whether readers try stale DataNodes last.
     "dfs.namenode.avoid.read.stale.datanode" avoid_stale_reads: bool = false;
     /// Whether new replicas avoid stale DataNodes.
     "dfs.namenode.avoid.write.stale.datanode" avoid_stale_writes: bool = false;
-    /// Seconds between rounds of re-replication and lease checks.
+    /// Seconds between rounds of re-replication.
     #[schemars(extend("x-unit" = "s"))]
+    #[schemars(extend("x-names" = "dfs.namenode.redundancy.interval.seconds dfs.namenode.replication.interval"))]
     "dfs.namenode.redundancy.interval.seconds" redundancy_s: u32 = 3, 1..=86_400;
     /// Transfers started in one round, per live DataNode.
     "dfs.namenode.replication.work.multiplier.per.iteration" work_multiplier: u32 = 2, 1..=1000;
     /// Concurrent re-replication transfers from one DataNode.
+    #[schemars(extend("x-names" = "dfs.namenode.replication.max-streams dfs.max-repl-streams"))]
     "dfs.namenode.replication.max-streams" max_streams: u32 = 2, 1..=1000;
+    /// Transfers that may wait for one DataNode, counting those of blocks with a single replica.
+    "dfs.namenode.replication.max-streams-hard-limit" hard_max_streams: u32 = 4, 1..=1000;
     /// Seconds after which an unconfirmed transfer is scheduled again.
     #[schemars(extend("x-unit" = "s"))]
+    #[schemars(extend("x-names" = "dfs.namenode.reconstruction.pending.timeout-sec dfs.namenode.replication.pending.timeout-sec"))]
     "dfs.namenode.reconstruction.pending.timeout-sec" transfer_timeout_s: u32 = 300, 1..=86_400;
     /// A DataNode's limit on outgoing re-replication, in bytes per second. 0 is unlimited.
     "dfs.datanode.data.transfer.bandwidthPerSec" transfer_rate: u32 = 0, 0..=4_000_000_000_u32;
-    /// Milliseconds that a restarted NameNode stays in safe mode, at least.
+    /// A DataNode's limit on incoming block data, in bytes per second. 0 is unlimited.
+    "dfs.datanode.data.write.bandwidthPerSec" write_rate: u32 = 0, 0..=4_000_000_000_u32;
+    /// Milliseconds that a restarted NameNode stays in safe mode after its blocks are reported.
     #[schemars(extend("x-unit" = "ms"))]
+    #[schemars(extend("x-names" = "dfs.namenode.safemode.extension dfs.safemode.extension"))]
     "dfs.namenode.safemode.extension" safe_mode_ms: u32 = 30_000, 0..=86_400_000;
     /// Seconds without renewal after which the NameNode recovers a lease. Another writer can
     /// trigger recovery after 60 s.
     #[schemars(extend("x-unit" = "s"))]
     "dfs.namenode.lease-hard-limit-sec" lease_hard_limit_s: u32 = 1200, 1..=86_400;
-    /// Milliseconds that a client waits for a DataNode or a NameNode.
+    /// Milliseconds that a client waits for a DataNode. Each node of a write pipeline adds 5 s.
     #[schemars(extend("x-unit" = "ms"))]
+    #[schemars(extend("x-names" = "dfs.client.socket-timeout dfs.socket.timeout"))]
     "dfs.client.socket-timeout" socket_timeout_ms: u32 = 60_000, 1..=86_400_000;
-    /// Retries of NameNode requests in one operation.
-    "dfs.client.failover.max.attempts" max_retries: u32 = 15, 0..=100;
-    /// Base of the exponential backoff between those retries, in milliseconds. The cap is 30 times this.
+    /// How often a writer requests another block after it could not set up a pipeline.
+    "dfs.client.block.write.retries" write_retries: u32 = 3, 0..=100;
+    /// Whether a writer may replace a failed DataNode of its pipeline.
+    "dfs.client.block.write.replace-datanode-on-failure.enable" replaces: bool = true;
+    /// When a writer replaces a failed DataNode.
+    "dfs.client.block.write.replace-datanode-on-failure.policy" replace_policy: ReplacePolicy = ReplacePolicy::Default;
+    /// Whether a write continues if the replacement fails.
+    "dfs.client.block.write.replace-datanode-on-failure.best-effort" replace_best_effort: bool = false;
+    /// Unless 0, a write continues with this many DataNodes if there is no replacement.
+    "dfs.client.block.write.replace-datanode-on-failure.min-replication" replace_min_nodes: u32 = 0, 0..=16;
+    /// How often a reader requests new locations after it has tried every replica.
+    "dfs.client.max.block.acquire.failures" acquire_failures: u32 = 3, 0..=100;
+    /// In milliseconds. Before the nth such request, a reader waits n - 1 to 2n - 1 times this long.
+    #[schemars(extend("x-unit" = "ms"))]
+    "dfs.client.retry.window.base" retry_window_ms: u32 = 3000, 0..=86_400_000;
+    /// Sockets to DataNodes that a client keeps after its reads.
+    "dfs.client.socketcache.capacity" cache_capacity: u32 = 16, 0..=10_000;
+    /// Milliseconds for which it keeps them.
+    #[schemars(extend("x-unit" = "ms"))]
+    "dfs.client.socketcache.expiryMsec" cache_expiry_ms: u32 = 3000, 1..=86_400_000;
+    /// Whether a client retries when a NameNode refuses connections. A client without high
+    /// availability then also retries after timeouts and in safe mode.
+    "dfs.client.retry.policy.enabled" has_retry_policy: bool = false;
+    /// Those retries, as pairs of a mean sleep in milliseconds and a count.
+    #[schemars(extend("x-requires" = { "dfs.client.retry.policy.enabled": true }))]
+    "dfs.client.retry.policy.spec" retry_spec: String = "10000,6,60000,10".to_owned();
+    /// With high availability, retries of one request to an active NameNode in safe mode.
+    "dfs.client.retry.max.attempts" max_retries: u32 = 10, 0..=100;
+    /// With high availability, how often one request fails over to the next NameNode.
+    "dfs.client.failover.max.attempts" max_failovers: u32 = 15, 0..=100;
+    /// Base of the exponential backoff between those attempts, in milliseconds.
     #[schemars(extend("x-unit" = "ms"))]
     "dfs.client.failover.sleep.base.millis" backoff_ms: u32 = 500, 1..=86_400_000;
-    /// Milliseconds without a journal quorum after which the active NameNode steps down.
+    /// Limit of that backoff in milliseconds, before a random factor of 0.5 to 1.5.
+    #[schemars(extend("x-unit" = "ms"))]
+    "dfs.client.failover.sleep.max.millis" max_backoff_ms: u32 = 15_000, 1..=86_400_000;
+    /// Whether each client tries the NameNodes in a random order.
+    "dfs.client.failover.random.order" random_order: bool = true;
+    /// Milliseconds without a response after which all calls to a NameNode fail. 0 is unlimited.
+    #[schemars(extend("x-unit" = "ms"))]
+    "ipc.client.rpc-timeout.ms" rpc_timeout_ms: u32 = 120_000, 0..=86_400_000;
+    /// In milliseconds. Longer RPC timeouts are rounded up to a multiple of this.
+    #[schemars(extend("x-unit" = "ms"))]
+    "ipc.ping.interval" ping_ms: u32 = 60_000, 1..=86_400_000;
+    /// Milliseconds that one attempt to connect to a NameNode may take.
+    #[schemars(extend("x-unit" = "ms"))]
+    "ipc.client.connect.timeout" connect_timeout_ms: u32 = 20_000, 1..=86_400_000;
+    /// Further attempts after that timeout, for clients without high availability.
+    "ipc.client.connect.max.retries.on.timeouts" connect_timeout_retries: u32 = 45, 0..=1000;
+    /// Milliseconds between a server's attempts to connect to another that refuses.
+    #[schemars(extend("x-unit" = "ms"))]
+    "ipc.client.connect.retry.interval" connect_retry_ms: u32 = 1000, 1..=86_400_000;
+    /// Milliseconds after which an unused RPC connection is closed.
+    #[schemars(extend("x-unit" = "ms"))]
+    "ipc.client.connection.maxidletime" max_idle_ms: u32 = 10_000, 0..=86_400_000;
+    /// Seconds between rolls of the edit log. A JournalNode that failed rejoins at the next roll.
+    #[schemars(extend("x-unit" = "s"))]
+    "dfs.ha.log-roll.period" roll_s: u32 = 120, 1..=86_400;
+    /// Milliseconds that an edit may wait for a journal quorum before the NameNode exits.
     #[schemars(extend("x-unit" = "ms"))]
     "dfs.qjournal.write-txns.timeout.ms" journal_timeout_ms: u32 = 20_000, 10..=86_400_000;
-    /// Milliseconds of silence from the active NameNode after which a standby takes over.
+    /// Milliseconds of silence from the active NameNode's host after which it loses the election.
     #[schemars(extend("x-unit" = "ms"))]
     "ha.zookeeper.session-timeout.ms" session_timeout_ms: u32 = 10_000, 10..=86_400_000;
+    /// ZooKeeper's tick in milliseconds. Sessions last 2 to 20 ticks, and expire up to one tick late.
+    #[schemars(extend("x-unit" = "ms"))]
+    "zookeeper.tickTime" tick_ms: u32 = 2000, 1..=86_400_000;
+    /// Milliseconds between a failover controller's checks of its NameNode.
+    #[schemars(extend("x-unit" = "ms"))]
+    "ha.health-monitor.check-interval.ms" health_interval_ms: u32 = 1000, 10..=86_400_000;
+    /// Milliseconds after which such a check fails.
+    #[schemars(extend("x-unit" = "ms"))]
+    "ha.health-monitor.rpc-timeout.ms" health_timeout_ms: u32 = 45_000, 1..=86_400_000;
+    /// Milliseconds that the controller then waits for a thread dump before it leaves the election.
+    #[schemars(extend("x-unit" = "ms"))]
+    "dfs.ha.zkfc.nn.http.timeout.ms" thread_dump_ms: u32 = 20_000, 0..=86_400_000;
+    /// Milliseconds that the winner of an election waits for the old NameNode to become a standby.
+    #[schemars(extend("x-unit" = "ms"))]
+    "ha.failover-controller.graceful-fence.rpc-timeout.ms" graceful_timeout_ms: u32 = 5000, 1..=86_400_000;
+    /// Further attempts to connect to the old NameNode.
+    "ha.failover-controller.graceful-fence.connection.retries" graceful_retries: u32 = 1, 0..=1000;
+    /// What follows if that fails, one method on each line. `sshfence` kills the old NameNode if its
+    /// host is reachable, and `shell(...)` succeeds at once. Hadoop has no default.
+    "dfs.ha.fencing.methods" fencing: String = "shell(/bin/true)".to_owned();
+    /// Milliseconds after which `sshfence` fails.
+    #[schemars(extend("x-unit" = "ms"))]
+    "dfs.ha.fencing.ssh.connect-timeout" ssh_timeout_ms: u32 = 30_000, 1..=86_400_000;
     /// Concurrent map tasks on one node.
     "job.map_slots" map_slots: u32 = 2, 1..=100;
     /// Concurrent reduce tasks on one node.
@@ -139,9 +239,51 @@ settings! {
     "yarn.nm.liveness-monitor.expiry-interval-ms" worker_expiry_ms: u32 = 600_000, 1..=86_400_000;
 }
 
+/// What a writer calls after each write.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Flush {
+    /// Nothing. Replicas stay in the page cache for up to 30 s, even after the file is closed.
+    None,
+    /// Waits until every replica is in the page cache.
+    Hflush,
+    /// Waits until every replica is on disk.
+    Hsync,
+}
+
+/// When a writer replaces a failed DataNode.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "UPPERCASE")]
+pub(crate) enum ReplacePolicy {
+    /// Never.
+    #[serde(alias = "never")]
+    Never,
+    /// With three or more replicas: if at most half remain, the writer has flushed, or it
+    /// continued a partial block.
+    #[serde(alias = "default")]
+    Default,
+    /// Whenever the pipeline is too short.
+    #[serde(alias = "always")]
+    Always,
+}
+
+/// Prefixes of the settings that only matter with several NameNodes.
+const HIGH_AVAILABILITY: [&str; 6] = [
+    "ha.",
+    "zookeeper.",
+    "dfs.ha.fencing.",
+    "dfs.ha.zkfc.",
+    "dfs.client.failover.",
+    "dfs.client.retry.max.attempts",
+];
+
 /// The settings that may differ between nodes.
-const PER_NODE: [&str; 3] =
-    ["disk_mb_per_s", "job.task_mb_per_s", "dfs.datanode.data.transfer.bandwidthPerSec"];
+const PER_NODE: [&str; 4] = [
+    "disk_mb_per_s",
+    "job.task_mb_per_s",
+    "dfs.datanode.data.transfer.bandwidthPerSec",
+    "dfs.datanode.data.write.bandwidthPerSec",
+];
 
 pub(super) fn millis(count: u32) -> Span {
     Span::millis(count.into())
@@ -156,14 +298,10 @@ impl Config {
         millis(self.recheck_ms) * 2 + secs(self.heartbeat_s) * 10
     }
 
-    pub(super) fn lease_soft_limit(&self) -> Span {
-        secs(self.lease_hard_limit_s.min(60))
-    }
-
-    /// The wait for an acknowledgement from `nodes` DataNodes. It grows upstream (by 5 s with the
-    /// defaults), so the node just before a failed one times out first.
+    /// The wait for an acknowledgement from `nodes` DataNodes. It grows upstream, so the node just
+    /// before a failed one times out first.
     pub(super) fn pipeline_timeout(&self, nodes: usize) -> Span {
-        Span(millis(self.socket_timeout_ms).0 / 12 * (12 + nodes as u64))
+        millis(self.socket_timeout_ms) + Span::secs(5 * nodes as u64)
     }
 
     /// The time between the progress reports of a slow transfer.
@@ -177,8 +315,74 @@ impl Config {
             / u64::from(100 * self.reduces)
     }
 
-    fn differences(&self, other: &Config) -> impl Iterator<Item = &'static str> + use<> {
-        self.values().into_iter().zip(other.values()).filter(|(a, b)| a != b).map(|(a, _)| a.0)
+    /// The negotiated ZooKeeper session timeout.
+    pub(super) fn session_timeout(&self) -> Span {
+        millis(self.session_timeout_ms.clamp(2 * self.tick_ms, 20 * self.tick_ms))
+    }
+
+    /// A DataNode is not stale before it has missed three heartbeats.
+    pub(super) fn stale_interval(&self) -> Span {
+        millis(self.stale_ms).max(secs(self.heartbeat_s) * 3)
+    }
+
+    /// The time between checks for dead DataNodes, whose thread wakes up every 5 s.
+    pub(super) fn dead_check_period(&self) -> Span {
+        let limit = if self.avoid_stale_writes { self.stale_ms } else { u32::MAX };
+        secs(5 * self.recheck_ms.min(limit).div_ceil(5000).max(1))
+    }
+
+    /// An IPC client checks its timeout only when a ping is due.
+    pub(super) fn ipc_timeout(&self, timeout_ms: u32) -> Span {
+        let step = self.ping_ms.min(timeout_ms).max(1);
+        millis(timeout_ms.div_ceil(step) * step)
+    }
+
+    /// The pairs of `dfs.client.retry.policy.spec`, unless it is malformed.
+    fn retry_pairs(&self) -> Option<Vec<(u32, u32)>> {
+        let number = |text: &str| text.trim().parse().ok().filter(|number| *number > 0);
+        let numbers = self.retry_spec.split(',').map(number).collect::<Option<Vec<u32>>>()?;
+        numbers.chunks(2).map(|pair| Some((pair[0], *pair.get(1)?))).collect()
+    }
+
+    /// The mean sleep of the client's retry policy after this many retries, unless it gives up.
+    pub(super) fn retry_policy_sleep(&self, mut retries: u32) -> Option<Span> {
+        for (sleep_ms, count) in self.has_retry_policy.then(|| self.retry_pairs())?? {
+            match retries.checked_sub(count) {
+                Some(rest) => retries = rest,
+                None => return Some(millis(sleep_ms)),
+            }
+        }
+        None
+    }
+
+    fn fencing_methods(&self) -> impl Iterator<Item = &str> {
+        self.fencing.lines().map(str::trim).filter(|method| !method.is_empty())
+    }
+
+    pub(super) fn fences_by_ssh(&self) -> bool {
+        self.fencing_methods().next().is_some_and(|method| method.starts_with("sshfence"))
+    }
+
+    pub(super) fn fences_by_shell(&self) -> bool {
+        self.fencing_methods().any(|method| method.starts_with("shell("))
+    }
+
+    fn review_failover(&self, remarks: &mut Vec<Remark>) {
+        let key = "dfs.ha.fencing.methods";
+        let help = "list `sshfence`, `shell(/bin/true)` or both, one on each line";
+        let is_known =
+            |method: &str| method.starts_with("sshfence") || method.starts_with("shell(");
+        let is_script = |method: &str| method.starts_with("shell(") && !method.ends_with("true)");
+        if self.fencing_methods().next().is_none() || !self.fencing_methods().all(is_known) {
+            remarks.push(error(key, "must list known fencing methods", help));
+        } else if self.fencing_methods().any(is_script) {
+            remarks.push(warning(key, "has a command that is assumed to succeed at once", help));
+        }
+        if self.tick_ms > 0 && self.session_timeout() != millis(self.session_timeout_ms) {
+            let problem = format!("is limited to {} by ZooKeeper", self.session_timeout());
+            let help = "a session lasts 2 to 20 ticks: change `zookeeper.tickTime`";
+            remarks.push(warning("ha.zookeeper.session-timeout.ms", &problem, help));
+        }
     }
 }
 
@@ -206,7 +410,7 @@ impl protocol::Config for Config {
 
     fn review(&self, _: Span) -> Vec<Remark> {
         let mut remarks = Vec::new();
-        for (key, _, min) in self.values().into_iter().filter(|(_, value, min)| value < min) {
+        for (key, _, min) in self.numbers().into_iter().filter(|(_, value, min)| value < min) {
             let help = "remove the setting to use the default";
             remarks.push(error(key, &format!("must be at least {min}"), help));
         }
@@ -215,6 +419,15 @@ impl protocol::Config for Config {
             let help = "set `placement` to \"window\" or \"copyset\"";
             remarks.push(warning("scatter_width", "has no effect on rack-aware placement", help));
         }
+        if self.writes == 1 && self.pause_ms > 0 {
+            let help = "raise `append.writes`";
+            remarks.push(warning("append.pause", "has no effect on a single write", help));
+        }
+        if self.retry_pairs().is_none() {
+            let (key, help) = ("dfs.client.retry.policy.spec", "for example, \"10000,6,60000,10\"");
+            remarks.push(error(key, "must list pairs of positive integers", help));
+        }
+        self.review_failover(&mut remarks);
         remarks
     }
 
@@ -235,6 +448,15 @@ impl protocol::Config for Config {
             if value > datanodes {
                 let help = "lower it, or raise `cluster.datanodes`";
                 remarks.push(warning(key, "exceeds the number of DataNodes", help));
+            }
+        }
+        for key in self.differences(&Config::default()) {
+            if namenodes == 1 && HIGH_AVAILABILITY.iter().any(|prefix| key.starts_with(prefix)) {
+                let help = "set `cluster.namenodes = 2`";
+                remarks.push(warning(key, "has no effect without high availability", help));
+            } else if namenodes > 1 && key == "ipc.client.connect.max.retries.on.timeouts" {
+                let help = "such a client fails over after one timeout";
+                remarks.push(warning(key, "has no effect with high availability", help));
             }
         }
         if masters == 0 {
@@ -262,13 +484,24 @@ impl protocol::Config for Config {
     }
 
     fn longest_wait(&self) -> Span {
-        let failover = millis(self.session_timeout_ms) + millis(self.safe_mode_ms);
+        let namenode = self.ipc_timeout(self.rpc_timeout_ms).max(millis(self.connect_timeout_ms));
+        let backoff = millis(self.max_backoff_ms) * 3 + millis(self.safe_mode_ms);
         let pipeline = self.pipeline_timeout(self.replication as usize) * self.replication.into();
-        failover + pipeline + millis(self.backoff_ms) * 45
+        namenode + backoff + pipeline + millis(self.pause_ms) * self.writes.into()
     }
 
     fn vary(self, random: &mut Stream, _: Span) -> Config {
+        let (writes, pause_ms) = [(1, 0), (3, 0), (4, 1200)][random.index(3)];
+        let policies = [ReplacePolicy::Never, ReplacePolicy::Default, ReplacePolicy::Always];
         Config {
+            writes,
+            pause_ms,
+            sync: [Flush::None, Flush::Hflush, Flush::Hsync, Flush::Hsync][random.index(4)],
+            new_block: random.below(3) == 0,
+            replace_policy: policies[random.index(3)],
+            replace_best_effort: random.below(2) == 0,
+            replace_min_nodes: [0, 0, 2][random.index(3)],
+            tick_ms: 200,
             racks: [1, 2, 3][random.index(3)],
             max_streams: [1, 2, 8][random.index(3)],
             avoid_stale_reads: random.below(2) == 0,

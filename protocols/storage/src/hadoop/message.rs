@@ -4,13 +4,13 @@ use rehearsal_sim::kinds;
 use rehearsal_sim::protocol::{self, NodeId};
 
 use super::hdfs::namespace::Edit;
-use super::hdfs::{Block, BlockId, PACKETS, Packet, Request, Response, Version};
+use super::hdfs::{Block, Packet, Part, Request, Response, Version};
 use super::mapreduce::words::Counts;
 use super::mapreduce::{Attempt, MapLocations, Status, TaskId};
 
 #[derive(Clone, Debug)]
 pub(crate) enum Message {
-    // Between clients and NameNodes. `op` identifies the client's operation.
+    // Between clients and NameNodes. `op` identifies the call.
     Request {
         op: u64,
         request: Request,
@@ -19,37 +19,67 @@ pub(crate) enum Message {
         op: u64,
         response: Response,
     },
-    RenewLease(BlockId),
+    RenewLease {
+        op: u64,
+        holder: u64,
+    },
 
-    // Block data.
+    // Block data. `op` identifies the client's read or append.
+    /// Sets up a pipeline that continues `block` from its current length.
+    WriteBlock {
+        op: u64,
+        block: Block,
+        downstream: Vec<NodeId>,
+    },
     Packet(Packet),
     PacketAck {
         op: u64,
         block: Block,
+        part: Part,
         failed: Option<NodeId>,
+    },
+    /// Requests a copy for the node that replaces a failed one in a pipeline.
+    TransferBlock {
+        op: u64,
+        block: Block,
+        target: NodeId,
+    },
+    TransferResult {
+        op: u64,
+        target: NodeId,
+        is_ok: bool,
     },
     ReadBlock {
         op: u64,
         block: Block,
+        offset: u32,
     },
+    /// The `bytes` before the offset `end`, unless there is no replica.
     BlockData {
         op: u64,
         replica: Option<Block>,
+        end: u32,
+        bytes: u32,
     },
-    /// Stands for the partial data of a slow read, write or fetch, which restarts its timeout.
+    /// Stands for the header or partial data of a read or fetch, which restarts its timeout.
     Streaming(u64),
-    Transfer(Block),
-    /// From a DataNode to itself, when its disk has written a transferred block.
-    TransferWritten(Block),
+    /// A copy of a block, and the further nodes that need one.
+    Transfer(Block, Vec<NodeId>),
+    /// From a DataNode to itself, when its disk has written a copy from this source.
+    TransferWritten(Block, NodeId),
+    TransferAck(Block),
 
     // Between DataNodes and NameNodes.
-    Heartbeat(Version),
+    Heartbeat {
+        version: Version,
+        transfers: usize,
+    },
     RequestReport,
     BlockReport(Version, Vec<Block>),
     IncrementalReport(Version, Block),
     Replicate {
         block: Block,
-        target: NodeId,
+        targets: Vec<NodeId>,
     },
     Invalidate {
         replica: Block,
@@ -58,12 +88,24 @@ pub(crate) enum Message {
     RecoverBlock(Block),
     ReplicaFenced(Block),
 
-    // Between NameNodes and JournalNodes.
-    GetJournalState,
-    JournalState {
-        promised: u64,
-        is_unlocked: bool,
+    // The election, for which the JournalNodes stand in for ZooKeeper.
+    /// Renews a failover controller's session, and requests the lock.
+    GetJournalState {
+        has_lock: bool,
     },
+    /// The lock's holder, and the NameNode that was active last.
+    JournalState {
+        holder: Option<NodeId>,
+        previous: Option<NodeId>,
+    },
+    HealthCheck {
+        has_timed_out: bool,
+    },
+    SshFence,
+
+    // Between NameNodes and JournalNodes.
+    TailEdits,
+    Edits(Vec<Edit>),
     NewEpoch {
         epoch: u64,
         incarnation: u64,
@@ -78,6 +120,10 @@ pub(crate) enum Message {
         epoch: u64,
         first: usize,
         edits: Vec<Edit>,
+        starts_segment: bool,
+    },
+    OutOfSync {
+        epoch: u64,
     },
     JournalAck {
         epoch: u64,
@@ -141,15 +187,27 @@ kinds!(Message {
     JobEnded,
     Fetch,
     MapOutput,
+    WriteBlock,
+    TransferBlock,
+    TransferResult,
+    TransferAck,
+    HealthCheck,
+    SshFence,
+    TailEdits,
+    Edits,
+    OutOfSync,
 });
 
 impl protocol::Message for Message {
     fn size(&self) -> u32 {
         let payload = match self {
-            Self::Packet(packet) => (packet.block.bytes / PACKETS).into(),
-            Self::BlockData { replica: Some(block), .. } | Self::Transfer(block) => block.size(),
+            Self::Packet(packet) => packet.bytes.into(),
+            Self::BlockData { bytes, .. } => (*bytes).into(),
+            Self::Transfer(block, _) => block.bytes.into(),
             Self::BlockReport(_, blocks) => 24 * blocks.len() as u64,
-            Self::Promise { edits, .. } | Self::Journal { edits, .. } => 32 * edits.len() as u64,
+            Self::Promise { edits, .. } | Self::Journal { edits, .. } | Self::Edits(edits) => {
+                32 * edits.len() as u64
+            }
             Self::MapOutput { bytes, .. } => *bytes,
             _ => 0,
         };
@@ -158,9 +216,14 @@ impl protocol::Message for Message {
 
     fn quote(&self) -> u64 {
         match self {
-            Self::Request { op, .. } | Self::ReadBlock { op, .. } => *op,
+            Self::Request { op, .. }
+            | Self::RenewLease { op, .. }
+            | Self::ReadBlock { op, .. }
+            | Self::WriteBlock { op, .. }
+            | Self::TransferBlock { op, .. } => *op,
             Self::Packet(packet) => packet.op,
             Self::Fetch { attempt, .. } => attempt.id,
+            Self::Journal { epoch, .. } => *epoch,
             _ => 0,
         }
     }
@@ -173,13 +236,28 @@ pub(crate) enum Timer {
     Streaming,
     DownstreamAck(u64),
     Operation(u64),
-    RenewLease(u64),
+    RenewLease,
     Journal,
     Redundancy,
     DeadNodes,
     TaskStatus,
     Computed(u64),
     Schedule,
+    Reconnect(NodeId),
+    WriteBack,
+    PipelineHeartbeat(u64),
+    NextWrite(u64),
+    Ipc(NodeId),
+    Retry(u64),
+    RollEditLog,
+    Leases,
+    SafeMode,
+    Session,
+    HealthCheck,
+    Fencing,
+    SessionExpiry,
+    ProbeHost,
+    HealthTimeout,
 }
 kinds!(Timer {
     Heartbeat,
@@ -194,6 +272,21 @@ kinds!(Timer {
     TaskStatus,
     Computed,
     Schedule,
+    Reconnect,
+    WriteBack,
+    PipelineHeartbeat,
+    NextWrite,
+    Ipc,
+    Retry,
+    RollEditLog,
+    Leases,
+    SafeMode,
+    Session,
+    HealthCheck,
+    Fencing,
+    SessionExpiry,
+    ProbeHost,
+    HealthTimeout,
 });
 
 #[derive(Clone, Debug)]
@@ -201,6 +294,8 @@ pub(crate) enum Record {
     /// Stands for a DataNode's replicas of the input blocks.
     Input,
     Replica(Block),
+    /// The page cache outlived this incarnation of a DataNode.
+    PageCacheKept(u64),
     Promised(u64),
     /// Replaces the edit log from position `first` on.
     Edits {
@@ -223,12 +318,14 @@ pub(crate) enum Event {
         txid: usize,
         edit: Edit,
     },
-    /// A replica is durable.
+    /// A replica is durable, or without `hsync` in the page cache.
     ReplicaStored(Block),
     /// A DataNode deleted its replica of this complete block.
     ReplicaDeleted(Block),
     /// A DataNode restarted with an empty or corrupt disk.
     VolumeFailed,
+    /// A DataNode restarted without its page cache.
+    PageCacheLost,
     /// A writer received the acknowledgement of its whole pipeline.
     PacketAcknowledged {
         block: Block,
@@ -242,7 +339,7 @@ pub(crate) enum Event {
     BlockLocated {
         op: u64,
         epoch: u64,
-        last: Option<BlockId>,
+        last: Option<Block>,
     },
     BlockRead {
         block: Block,
@@ -262,4 +359,5 @@ kinds!(Event {
     BlockRead,
     DataNodeDead,
     JobSucceeded,
+    PageCacheLost,
 });

@@ -12,9 +12,8 @@ use rehearsal_sim::assessment::{Assessment, JobStatus};
 use rehearsal_sim::authoring::{Checks, recover};
 use rehearsal_sim::declare;
 use rehearsal_sim::effects::Effects;
-use rehearsal_sim::history::CallId;
 use rehearsal_sim::protocol::{
-    self, Boot, Input, NodeId, Probe, Protocol, Reach, RoleInfo, Standing,
+    self, Boot, ConnectionEvent, Input, NodeId, Probe, Protocol, Reach, RoleInfo, Standing,
 };
 use rehearsal_sim::time::Span;
 use rehearsal_sim::uses::{Feature, Uses};
@@ -35,6 +34,12 @@ type Fx<'a> = Effects<'a, Hadoop>;
 
 fn plot_transfer(lane: &str, bytes: u64, fx: &mut Fx<'_>) {
     fx.sum_of(&lane.into(), "Data transfer (kB)", bytes.div_ceil(1000));
+}
+
+/// Whether a connection broke. A refusal is handled through its `Input::Refused`.
+fn is_failure(event: ConnectionEvent) -> bool {
+    use ConnectionEvent::{ConnectTimeout, Reset, TimedOut};
+    matches!(event, Reset | ConnectTimeout | TimedOut)
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -62,7 +67,7 @@ pub(crate) enum Hadoop {
     NameNode(Box<NameNode>),
     JournalNode(JournalNode),
     Master(Box<Master>),
-    Client(Client),
+    Client(Box<Client>),
 }
 
 impl Protocol for Hadoop {
@@ -80,6 +85,7 @@ impl Protocol for Hadoop {
     );
     const CHECKS: Option<fn(&mut Checks<Self>)> = Some(checks::register);
     const IS_CONNECTED: bool = true;
+    const USES_CONNECTIONS: bool = true;
     const RANKS: &'static [&'static str] = &["active", "standby", "safe-mode"];
     const METRICS: &'static [&'static str] = &[
         "blocks_read",
@@ -114,7 +120,7 @@ impl Protocol for Hadoop {
         Probe { name: "read_retries", sentence: "a reader could not read a replica" },
         Probe { name: "pipeline_recoveries", sentence: "a writer dropped a failed DataNode" },
         Probe { name: "lease_conflicts", sentence: "an append found the file leased" },
-        Probe { name: "lease_recoveries", sentence: "a NameNode closed an abandoned block" },
+        Probe { name: "lease_recoveries", sentence: "a NameNode closed an abandoned file" },
         Probe { name: "namenode_failovers", sentence: "a NameNode took over the edit log" },
         Probe { name: "namenodes_fenced", sentence: "a JournalNode rejected an active NameNode" },
         Probe { name: "stale_reads", sentence: "a deposed NameNode returned an outdated block" },
@@ -140,7 +146,8 @@ impl Protocol for Hadoop {
                 .on(Feature::Disk, &[Role::DataNode, Role::JournalNode, Role::Master])
                 .with(Feature::Keys)
                 .with(Feature::RequestSize)
-                .leader(&["active"]),
+                .leader(&["active"])
+                .linux_tcp(),
         )
     }
 
@@ -152,13 +159,14 @@ impl Protocol for Hadoop {
             Role::DataNode => {
                 let datanode = DataNode::new(boot.disk, layout, namenodes.clone(), fx);
                 let master = fx.all(Role::Master).next();
-                let worker = master.map(|master| Worker::new(master, Client::new(namenodes), fx));
+                let worker =
+                    master.map(|master| Worker::new(master, Client::new(namenodes, fx), fx));
                 Self::DataNode(datanode.into(), worker.map(Box::new))
             }
             Role::NameNode => Self::NameNode(NameNode::new(layout, fx).into()),
             Role::JournalNode => Self::JournalNode(JournalNode::new(&recover(boot.disk, fx), fx)),
             Role::Master => Self::Master(Master::new(recover(boot.disk, fx), layout, fx).into()),
-            Role::Client => Self::Client(Client::new(namenodes)),
+            Role::Client => Self::Client(Client::new(namenodes, fx).into()),
         }
     }
 
@@ -177,14 +185,58 @@ impl Protocol for Hadoop {
             (Self::Client(client), Input::Call { id, operation }) => match *operation {
                 FileOp::Read { file } => client.read(id.0, Request::LocateFile(file), fx),
                 FileOp::Append { file, bytes } => {
-                    client.append(id.0, file, bytes.unwrap_or(fx.config().block_size.into()), fx);
+                    let bytes = bytes.unwrap_or(fx.config().block_size.into());
+                    client.append(id.0, file, bytes, fx.config().writes, fx);
                 }
             },
             (Self::Client(client), _) => {
-                if let Some((call, outcome)) = client.step(&input, fx) {
-                    fx.reply(CallId(call), outcome);
+                client.step(&input, fx);
+                client.reply(fx);
+            }
+        }
+    }
+
+    fn connection(&mut self, peer: NodeId, event: ConnectionEvent, fx: &mut Fx<'_>) {
+        match self {
+            Self::DataNode(datanode, worker) => {
+                if is_failure(event) {
+                    datanode.connection_failed(peer, fx);
+                }
+                if let Some(worker) = worker {
+                    worker.connection(peer, event, &mut datanode.disk, fx);
                 }
             }
+            Self::NameNode(namenode) => namenode.connection(peer, event, fx),
+            Self::JournalNode(journalnode) => journalnode.connection(peer, event, fx),
+            Self::Master(_) => {}
+            Self::Client(client) => {
+                client.connection(peer, event, fx);
+                client.reply(fx);
+            }
+        }
+    }
+
+    /// Only clients have a shutdown hook, which closes their files.
+    fn stop(&mut self, fx: &mut Fx<'_>) {
+        match self {
+            Self::Client(client) => client.stop(fx),
+            _ => fx.exit("SIGTERM"),
+        }
+    }
+
+    fn is_healthy(&self) -> bool {
+        match self {
+            Self::DataNode(datanode, _) => datanode.is_registered,
+            Self::NameNode(namenode) => !namenode.is_in_safe_mode(),
+            Self::JournalNode(journalnode) => journalnode.has_segment,
+            Self::Master(_) | Self::Client(_) => true,
+        }
+    }
+
+    fn page_cache(&self) -> Vec<Record> {
+        match self {
+            Self::DataNode(datanode, _) => datanode.replicas.page_cache(),
+            _ => Vec::new(),
         }
     }
 

@@ -3,7 +3,8 @@
 use rehearsal_protocols_common::digest::mix;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
-use rehearsal_sim::time::LocalTime;
+use rehearsal_sim::sorted::SortedMap;
+use rehearsal_sim::time::{LocalTime, Span};
 
 use super::edit_log::EditLog;
 use super::namespace::Namespace;
@@ -18,23 +19,30 @@ struct Node {
     is_live: bool,
     last_heartbeat: LocalTime,
     version: Version,
-    /// Unconfirmed transfers from this node.
-    transfers: Vec<Transfer>,
+    /// The transfers from this node that wait for a heartbeat, with their targets.
+    queue: Vec<(Block, Vec<NodeId>)>,
 }
 
-#[derive(Clone, Debug)]
-struct Transfer {
-    id: BlockId,
-    target: NodeId,
+/// The scheduled copies of a block.
+#[derive(Debug)]
+struct Pending {
+    stamp: u32,
+    targets: Vec<NodeId>,
     deadline: LocalTime,
 }
 
 #[derive(Debug)]
 pub(super) struct BlockManager {
     layout: Layout,
+    started: LocalTime,
     nodes: Vec<Node>,
     /// The replicas that live nodes have reported, including stale ones, by block ID.
     replicas: Vec<Vec<(NodeId, Block)>>,
+    pending: SortedMap<BlockId, Pending>,
+    /// The number of replicas and the ID with which the next round of repairs starts.
+    bookmark: (usize, BlockId),
+    /// Whether the last check found some stale nodes, but no more than half.
+    has_few_stale_nodes: bool,
     pub(super) needs_scan: bool,
     degraded_since: Option<LocalTime>,
     /// The blocks without a live replica at the last scan.
@@ -64,15 +72,27 @@ impl BlockManager {
         let known = if is_live { fx.config().input_blocks } else { 0 };
         let replicas = Vec::from_iter((0..known).map(initial));
         fx.gauge("copysets", copysets(&replicas) as i64);
-        fx.arm(Timer::DeadNodes, fx.config().dead_interval());
+        let period = fx.config().dead_check_period();
+        fx.arm(Timer::DeadNodes, if is_live { Span::ZERO } else { period }..period);
         let nodes = vec![node; layout.nodes as usize];
-        BlockManager { layout, nodes, replicas, needs_scan: true, degraded_since: None, missing: 0 }
+        BlockManager {
+            layout,
+            started: fx.now(),
+            nodes,
+            replicas,
+            pending: SortedMap::new(),
+            bookmark: (0, 0),
+            has_few_stale_nodes: false,
+            needs_scan: true,
+            degraded_since: None,
+            missing: 0,
+        }
     }
 
     pub(super) fn receive(&mut self, from: NodeId, message: &Message, fx: &mut Fx<'_>) {
         let Some(node) = self.nodes.get_mut(from.index()) else { return };
         match *message {
-            Message::Heartbeat(version) => {
+            Message::Heartbeat { version, .. } => {
                 node.last_heartbeat = fx.now();
                 if !node.is_live || version > node.version {
                     fx.send(from, Message::RequestReport);
@@ -100,10 +120,10 @@ impl BlockManager {
     fn update(&mut self, node: NodeId, replica: Block) {
         let replicas = grow(&mut self.replicas, replica.id);
         replicas.retain(|(holder, _)| *holder != node);
-        for (source, _) in replicas.iter() {
-            self.nodes[source.index()].transfers.retain(|t| (t.id, t.target) != (replica.id, node));
+        if let Some(pending) = self.pending.get_mut(&replica.id) {
+            pending.targets.retain(|target| *target != node || replica.stamp < pending.stamp);
         }
-        replicas.extend((replica.packets > 0).then_some((node, replica)));
+        replicas.extend((replica.bytes > 0).then_some((node, replica)));
         self.needs_scan = true;
     }
 
@@ -114,34 +134,66 @@ impl BlockManager {
         self.needs_scan = true;
     }
 
-    /// Declares silent nodes dead, and sets the timer for the next possible expiry.
+    /// The periodic check that declares silent nodes dead, and counts the stale ones.
     pub(super) fn expire(&mut self, is_active: bool, fx: &mut Fx<'_>) {
-        let limit = fx.config().dead_interval();
-        let mut next = limit;
+        let mut stale = 0;
         for id in (0..self.layout.nodes).map(NodeId) {
             let node = &mut self.nodes[id.index()];
             let silence = fx.now().since(node.last_heartbeat);
-            if silence < limit {
-                next = next.min(limit - silence);
-            } else if std::mem::take(&mut node.is_live) {
+            if node.is_live && silence > fx.config().dead_interval() {
+                (node.is_live, node.queue) = (false, Vec::new());
                 self.forget(id);
-                self.nodes.iter_mut().for_each(|node| node.transfers.retain(|t| t.target != id));
                 if is_active {
                     fx.note(Event::DataNodeDead);
                     fx.count("dead_datanodes", 1);
                     fx.gauge("dead_after_ms", (silence.0 / 1_000_000) as i64);
                 }
+            } else if node.is_live && self.is_stale(id, fx) {
+                stale += 1;
             }
         }
-        fx.arm(Timer::DeadNodes, next);
+        self.has_few_stale_nodes = stale > 0 && 2 * stale <= self.live_nodes();
+    }
+
+    /// Answers a heartbeat with as many transfers as the node has room for.
+    pub(super) fn dispatch(
+        &mut self,
+        to: NodeId,
+        running: usize,
+        log: &mut EditLog,
+        fx: &mut Fx<'_>,
+    ) {
+        let queue = &mut self.nodes[to.index()].queue;
+        let count = (fx.config().max_streams as usize).saturating_sub(running).min(queue.len());
+        for (block, targets) in queue.drain(..count) {
+            log.send(to, Message::Replicate { block, targets }, fx);
+        }
+    }
+
+    /// A NameNode that becomes active has scheduled nothing.
+    pub(super) fn reset_repairs(&mut self) {
+        self.nodes.iter_mut().for_each(|node| node.queue.clear());
+        (self.pending, self.needs_scan) = (SortedMap::new(), true);
+    }
+
+    /// Whether every DataNode that is running has had the time to report since the restart.
+    pub(super) fn has_waited_for_reports(&self, fx: &Fx<'_>) -> bool {
+        let wait = millis(fx.config().safe_mode_ms).max(secs(fx.config().heartbeat_s) * 2);
+        fx.now() >= self.started + wait
+    }
+
+    /// The time of a live node's last heartbeat.
+    pub(super) fn last_heartbeat(&self, node: NodeId) -> Option<LocalTime> {
+        let node = &self.nodes[node.index()];
+        node.is_live.then_some(node.last_heartbeat)
     }
 
     pub(super) fn live_nodes(&self) -> usize {
         self.nodes.iter().filter(|node| node.is_live).count()
     }
 
-    fn is_stale(&self, node: NodeId, fx: &Fx<'_>) -> bool {
-        fx.now().since(self.nodes[node.index()].last_heartbeat) > millis(fx.config().stale_ms)
+    pub(super) fn is_stale(&self, node: NodeId, fx: &Fx<'_>) -> bool {
+        fx.now().since(self.nodes[node.index()].last_heartbeat) > fx.config().stale_interval()
     }
 
     /// The live nodes with a current replica.
@@ -150,10 +202,14 @@ impl BlockManager {
         replicas.filter(move |(_, replica)| replica.is_replica_of(block, fx)).map(|(node, _)| *node)
     }
 
-    /// The holders by distance from the reader, with ties in random order.
-    pub(super) fn nearest(&self, block: Block, reader: NodeId, fx: &mut Fx<'_>) -> Vec<NodeId> {
+    /// Sorts nodes by their distance from the reader, with ties in random order.
+    pub(super) fn nearest(
+        &self,
+        mut nodes: Vec<NodeId>,
+        reader: NodeId,
+        fx: &mut Fx<'_>,
+    ) -> Vec<NodeId> {
         let seed = fx.pick(u64::MAX);
-        let mut nodes = Vec::from_iter(self.holders(block, fx));
         sort_by(&mut nodes, &|node| mix(seed, node.0.into()));
         sort_by(
             &mut nodes,
@@ -179,7 +235,7 @@ impl BlockManager {
         let seed = fx.pick(u64::MAX);
         let is_usable =
             |node: NodeId| self.nodes[node.index()].is_live && !excluded.contains(&node);
-        if fx.config().avoid_stale_writes {
+        if fx.config().avoid_stale_writes && self.has_few_stale_nodes {
             self.layout.fill(
                 chosen,
                 writer,
@@ -203,7 +259,10 @@ impl BlockManager {
         if !std::mem::take(&mut self.needs_scan) {
             return;
         }
-        self.nodes.iter_mut().for_each(|node| node.transfers.retain(|t| t.deadline > fx.now()));
+        self.pending.retain(|id, pending| {
+            let is_current = namespace.blocks[*id as usize].stamp == pending.stamp;
+            is_current && !pending.targets.is_empty() && pending.deadline > fx.now()
+        });
         let wanted = fx.config().replication as usize;
         let mut queues = vec![Vec::new(); wanted];
         for block in namespace.complete_blocks() {
@@ -214,33 +273,57 @@ impl BlockManager {
                 self.needs_scan = true;
             }
         }
-        let mut budget = self.live_nodes() * fx.config().work_multiplier as usize;
-        for block in queues[1..].iter().flatten() {
-            self.needs_scan = true;
-            if budget > 0 && self.replicate(*block, log, fx).is_some() {
-                budget -= 1;
-            }
-        }
-        self.measure(queues[0].len(), queues[1..].iter().map(Vec::len).sum(), fx);
+        let under_replicated = queues[1..].iter().map(Vec::len).sum();
+        self.needs_scan |= under_replicated > 0;
+        self.schedule(&queues, fx);
+        self.measure(queues[0].len(), under_replicated, fx);
     }
 
-    fn replicate(&mut self, block: Block, log: &mut EditLog, fx: &mut Fx<'_>) -> Option<()> {
-        let holders = Vec::from_iter(self.holders(block, fx));
-        let transfers = |node: &NodeId| &self.nodes[node.index()].transfers;
-        let sources =
-            holders.iter().filter(|n| transfers(n).len() < fx.config().max_streams as usize);
-        let source = *sources.min_by_key(|node| transfers(node).len())?;
-        let mut chosen = holders.clone();
-        chosen.extend(
-            holders.iter().flat_map(transfers).filter(|t| t.id == block.id).map(|t| t.target),
-        );
+    /// Examines a limited number of blocks, and continues after them in the next round.
+    fn schedule(&mut self, queues: &[Vec<Block>], fx: &mut Fx<'_>) {
+        let mut budget = self.live_nodes() * fx.config().work_multiplier as usize;
+        for (count, queue) in queues.iter().enumerate().skip(1) {
+            for block in queue {
+                let pending = self.pending.get(&block.id).map_or(0, |p| p.targets.len());
+                if (count, block.id) < self.bookmark || count + pending >= queues.len() {
+                    continue;
+                }
+                if budget == 0 {
+                    self.bookmark = (count, block.id);
+                    return;
+                }
+                budget -= 1;
+                self.replicate(*block, fx);
+            }
+        }
+        self.bookmark = (0, 0);
+    }
+
+    fn replicate(&mut self, block: Block, fx: &mut Fx<'_>) {
+        let config = fx.config();
+        let mut chosen = Vec::from_iter(self.holders(block, fx));
+        let limit = match chosen.len() {
+            1 => config.hard_max_streams,
+            _ => config.hard_max_streams.min(config.max_streams),
+        };
+        let has_room = |node: &NodeId| self.nodes[node.index()].queue.len() < limit as usize;
+        let sources = Vec::from_iter(chosen.iter().copied().filter(has_room));
+        if sources.is_empty() {
+            return;
+        }
+        let source = sources[fx.pick(sources.len() as u64) as usize];
+        let holders = chosen.len();
+        chosen.extend(self.pending.get(&block.id).iter().flat_map(|pending| &pending.targets));
         let expected = chosen.len();
         self.place(&mut chosen, None, &[], fx);
-        let target = *chosen.get(expected)?;
-        let deadline = fx.now() + secs(fx.config().transfer_timeout_s);
-        self.nodes[source.index()].transfers.push(Transfer { id: block.id, target, deadline });
-        log.send(source, Message::Replicate { block, target }, fx);
-        Some(())
+        if chosen.len() > expected {
+            self.nodes[source.index()].queue.push((block, chosen[expected..].to_vec()));
+            // A thread looks for expired transfers once per timeout, and at least every 5 minutes.
+            let period = secs(config.transfer_timeout_s.min(300));
+            let expiry = (fx.now() + secs(config.transfer_timeout_s)).0.next_multiple_of(period.0);
+            let (targets, deadline) = (chosen.split_off(holders), LocalTime(expiry));
+            self.pending.insert(block.id, Pending { stamp: block.stamp, targets, deadline });
+        }
     }
 
     /// Deletes stale and excess replicas, keeping two racks. Every NameNode ranks the nodes alike
@@ -259,7 +342,7 @@ impl BlockManager {
             0
         ));
         for &(node, replica) in &self.replicas[block.id as usize] {
-            if !kept.contains(&node) {
+            if !kept.contains(&node) && replica.stamp <= block.stamp {
                 log.send(node, Message::Invalidate { replica, block }, fx);
             }
         }

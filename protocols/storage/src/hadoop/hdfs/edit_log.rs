@@ -1,18 +1,20 @@
 //! The NameNode's side of the Quorum Journal Manager.
 //!
 //! To take over, a NameNode obtains promises for a new epoch from a majority of JournalNodes, and
-//! writes back the newest of their logs. An edit is committed when a majority has stored it.
+//! writes back the newest of their logs. An edit is committed when a majority has stored it. A
+//! NameNode that cannot commit one exits.
 
 use std::collections::VecDeque;
 
 use rehearsal_sim::mutant;
-use rehearsal_sim::protocol::NodeId;
-use rehearsal_sim::time::{LocalTime, Span};
+use rehearsal_sim::protocol::{Input, NodeId};
+use rehearsal_sim::time::LocalTime;
 
 use super::namespace::Edit;
+use super::{CONNECT_RETRIES, Response};
 use crate::hadoop::bugs::Bug;
-use crate::hadoop::config::millis;
-use crate::hadoop::{Event, Fx, Message, Role, Timer};
+use crate::hadoop::config::{millis, secs};
+use crate::hadoop::{Event, Fx, Hadoop, Message, Role, Timer};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Phase {
@@ -26,11 +28,14 @@ enum Phase {
 #[derive(Debug)]
 struct Journal {
     node: NodeId,
-    /// Whether it has agreed in the current phase.
+    /// Whether it has agreed in the current phase, or since the last roll.
     agrees: bool,
     stored: usize,
     is_busy: bool,
-    last_reply: LocalTime,
+    last_reply: Option<LocalTime>,
+    refusals: u32,
+    /// After an error, it gets no edits until the next roll.
+    is_out_of_sync: bool,
 }
 
 #[derive(Debug, Default)]
@@ -41,40 +46,49 @@ pub(super) struct EditLog {
     /// While fencing, the epoch in which `edits` were written.
     recovered_epoch: u64,
     committed: usize,
+    /// Whether a JournalNode has rejected this epoch.
+    is_fenced: bool,
+    /// Since when the active NameNode has waited for the next commit.
+    waiting_since: Option<LocalTime>,
     journals: Vec<Journal>,
     /// Messages that wait until this many edits are committed.
     outbox: VecDeque<(usize, NodeId, Message)>,
 }
 
 impl EditLog {
-    pub(super) fn new(fx: &mut Fx<'_>) -> EditLog {
-        let mut log = EditLog::default();
-        log.enter(Phase::Standby, fx);
-        let is_first = fx.all(Role::NameNode).next() == Some(fx.me());
-        fx.arm(Timer::Journal, if is_first { Span::ZERO } else { Self::interval(fx) });
-        log
-    }
-
-    fn interval(fx: &Fx<'_>) -> Span {
-        millis(fx.config().session_timeout_ms.min(fx.config().journal_timeout_ms) / 3)
-    }
-
     pub(super) fn is_active(&self) -> bool {
         self.phase == Phase::Active
     }
 
-    fn is_writer(&self) -> bool {
-        matches!(self.phase, Phase::Recovering | Phase::Active)
+    pub(super) fn is_taking_over(&self) -> bool {
+        matches!(self.phase, Phase::Fencing | Phase::Recovering)
+    }
+
+    pub(super) fn take_over(&mut self, fx: &mut Fx<'_>) {
+        self.enter(Phase::Fencing, fx);
+        (self.epoch, self.recovered_epoch, self.edits) = (self.epoch + 1, 0, Vec::new());
+        self.retry(fx);
+    }
+
+    pub(super) fn stand_by(&mut self, fx: &mut Fx<'_>) {
+        self.enter(Phase::Standby, fx);
     }
 
     fn enter(&mut self, phase: Phase, fx: &mut Fx<'_>) {
-        let last_reply = fx.now();
-        let journal = |node| Journal { node, agrees: false, stored: 0, is_busy: false, last_reply };
+        let journal = |node| Journal {
+            node,
+            agrees: false,
+            stored: 0,
+            is_busy: false,
+            last_reply: None,
+            refusals: 0,
+            is_out_of_sync: false,
+        };
         self.journals = fx.all(Role::JournalNode).map(journal).collect();
-        (self.phase, self.committed) = (phase, 0);
+        (self.phase, self.committed, self.waiting_since, self.is_fenced) = (phase, 0, None, false);
         for (_, to, message) in self.outbox.drain(..) {
             if let Message::Response { op, .. } = message {
-                fx.send(to, Message::Response { op, response: super::Response::Standby });
+                fx.send(to, Message::Response { op, response: Response::Standby });
             }
         }
     }
@@ -83,42 +97,68 @@ impl EditLog {
         2 * self.journals.iter().filter(|journal| test(journal)).count() > self.journals.len()
     }
 
-    pub(super) fn tick(&mut self, fx: &mut Fx<'_>) {
-        let interval = Self::interval(fx);
-        fx.arm(Timer::Journal, Span(interval.0 / 4 * 3)..interval);
-        let config = fx.config();
-        let timeout =
-            if self.is_writer() { config.journal_timeout_ms } else { config.session_timeout_ms };
-        let has_quorum = self.majority(|j| fx.now().since(j.last_reply) < millis(timeout));
-        if self.phase == Phase::Standby || !has_quorum {
-            self.enter(Phase::Standby, fx);
-            self.journals
-                .iter()
-                .for_each(|journal| fx.send(journal.node, Message::GetJournalState));
-        } else if self.is_writer() {
-            self.replicate(true, fx);
+    pub(super) fn step(&mut self, input: &Input<Hadoop>, fx: &mut Fx<'_>) {
+        match *input {
+            Input::Message { from, ref body } => self.receive(from, body, fx),
+            Input::Timer(Timer::Journal) => self.retry(fx),
+            Input::Timer(Timer::RollEditLog) if self.is_active() => {
+                fx.arm(Timer::RollEditLog, secs(fx.config().roll_s));
+                for journal in &mut self.journals {
+                    journal.is_busy &= !journal.is_out_of_sync && journal.refusals == 0;
+                    (journal.agrees, journal.is_out_of_sync, journal.refusals) = (false, false, 0);
+                }
+                self.append(Edit::RollLog);
+                self.flush(fx);
+            }
+            Input::Refused { to, quote, .. } if self.is_active() && quote == self.epoch => {
+                let Some(journal) = self.journals.iter_mut().find(|j| j.node == to) else { return };
+                // A write to an open connection fails at once. Only a new one is retried.
+                let is_recent = |at| fx.now().since(at) <= millis(fx.config().max_idle_ms);
+                journal.refusals += 1;
+                journal.is_out_of_sync |=
+                    journal.last_reply.is_some_and(is_recent) || journal.refusals > CONNECT_RETRIES;
+                self.flush(fx);
+            }
+            _ => {}
         }
     }
 
-    pub(super) fn receive(&mut self, from: NodeId, message: &Message, fx: &mut Fx<'_>) {
-        let is_writer = self.is_writer();
-        let Some(journal) = self.journals.iter_mut().find(|j| j.node == from) else { return };
-        match *message {
-            Message::JournalState { promised, is_unlocked } if self.phase == Phase::Standby => {
-                journal.agrees = is_unlocked;
-                self.epoch = self.epoch.max(promised);
-                if self.majority(|journal| journal.agrees) {
-                    self.enter(Phase::Fencing, fx);
-                    (self.epoch, self.recovered_epoch, self.edits) =
-                        (self.epoch + 1, 0, Vec::new());
-                    let request =
-                        Message::NewEpoch { epoch: self.epoch, incarnation: fx.incarnation() };
-                    self.journals.iter().for_each(|journal| fx.send(journal.node, request.clone()));
+    pub(super) fn connection_ended(&mut self, peer: NodeId, fx: &mut Fx<'_>) {
+        if let Some(journal) = self.journals.iter_mut().find(|journal| journal.node == peer) {
+            journal.is_busy = false;
+            self.flush(fx);
+        }
+    }
+
+    /// Repeats the requests that a quorum has yet to answer.
+    fn retry(&mut self, fx: &mut Fx<'_>) {
+        let mut wait = millis(fx.config().connect_retry_ms);
+        match (self.phase, self.waiting_since) {
+            (Phase::Standby, _) | (Phase::Active, None) => return,
+            (Phase::Fencing, _) => {
+                for journal in self.journals.iter().filter(|journal| !journal.agrees) {
+                    let (epoch, incarnation) = (self.epoch, fx.incarnation());
+                    fx.send(journal.node, Message::NewEpoch { epoch, incarnation });
                 }
             }
-            Message::Promise { epoch, incarnation, writer_epoch, ref edits }
-                if (self.phase, self.epoch, fx.incarnation())
-                    == (Phase::Fencing, epoch, incarnation) =>
+            (Phase::Recovering, _) => self.replicate(true, fx),
+            (Phase::Active, Some(since)) => {
+                let deadline = since + millis(fx.config().journal_timeout_ms);
+                if fx.now() >= deadline {
+                    return fx.exit("timed out waiting for a quorum of JournalNodes");
+                }
+                wait = wait.min(deadline.since(fx.now()));
+                self.replicate(true, fx);
+            }
+        }
+        fx.arm(Timer::Journal, wait);
+    }
+
+    fn receive(&mut self, from: NodeId, message: &Message, fx: &mut Fx<'_>) {
+        let Some(journal) = self.journals.iter_mut().find(|j| j.node == from) else { return };
+        match (self.phase, message) {
+            (Phase::Fencing, &Message::Promise { epoch, incarnation, writer_epoch, ref edits })
+                if (self.epoch, fx.incarnation()) == (epoch, incarnation) =>
             {
                 journal.agrees = true;
                 if (writer_epoch, edits.len()) > (self.recovered_epoch, self.edits.len()) {
@@ -129,58 +169,88 @@ impl EditLog {
                     self.replicate(true, fx);
                 }
             }
-            Message::JournalAck { epoch, length } if is_writer && epoch == self.epoch => {
+            (Phase::Recovering | Phase::Active, &Message::JournalAck { epoch, length })
+                if epoch == self.epoch =>
+            {
                 journal.is_busy &= journal.agrees && length <= journal.stored;
-                (journal.agrees, journal.last_reply) = (true, fx.now());
+                (journal.agrees, journal.last_reply, journal.refusals) = (true, Some(fx.now()), 0);
                 journal.stored = journal.stored.max(length);
                 if !self.is_active() && self.majority(|journal| journal.agrees) {
                     self.phase = Phase::Active;
                     fx.count("namenode_failovers", u64::from(self.recovered_epoch > 0));
+                    fx.arm(Timer::RollEditLog, secs(fx.config().roll_s));
                 }
-                self.replicate(false, fx);
-                self.commit(fx);
+                self.flush(fx);
             }
-            Message::Fenced { promised } if is_writer && promised > self.epoch => {
-                fx.count("namenodes_fenced", 1);
-                self.enter(Phase::Standby, fx);
+            (Phase::Active, &Message::OutOfSync { epoch }) if epoch == self.epoch => {
+                (journal.is_out_of_sync, journal.stored) = (true, 0);
+                self.flush(fx);
+            }
+            (Phase::Active, &Message::Fenced { promised }) if promised > self.epoch => {
+                journal.is_out_of_sync = true;
+                fx.count("namenodes_fenced", u64::from(!self.is_fenced));
+                self.is_fenced = true;
+                self.flush(fx);
+            }
+            (Phase::Fencing | Phase::Recovering, &Message::Fenced { promised })
+                if promised + u64::from(self.phase == Phase::Fencing) > self.epoch =>
+            {
+                self.epoch = promised;
+                self.take_over(fx);
             }
             _ => {}
         }
     }
 
-    /// Sends one batch at a time to each JournalNode. A keepalive also repeats a lost batch.
-    fn replicate(&mut self, is_keepalive: bool, fx: &mut Fx<'_>) {
-        for journal in &mut self.journals {
-            let (first, edits) = (journal.stored, &self.edits[journal.stored..]);
-            if is_keepalive || !(journal.is_busy || edits.is_empty()) {
-                journal.is_busy = !edits.is_empty();
-                let edits = edits.to_vec();
-                fx.send(journal.node, Message::Journal { epoch: self.epoch, first, edits });
+    /// Sends one batch at a time to each JournalNode.
+    fn replicate(&mut self, repeats: bool, fx: &mut Fx<'_>) {
+        for journal in self.journals.iter_mut().filter(|journal| !journal.is_out_of_sync) {
+            let (epoch, first, starts_segment) = (self.epoch, journal.stored, !journal.agrees);
+            let is_behind = starts_segment || first < self.edits.len();
+            if is_behind && (repeats || !journal.is_busy) {
+                journal.is_busy = true;
+                let edits = self.edits[first..].to_vec();
+                fx.send(journal.node, Message::Journal { epoch, first, edits, starts_segment });
             }
         }
     }
 
-    fn commit(&mut self, fx: &mut Fx<'_>) {
+    /// Replicates new edits, and commits those that a majority has stored.
+    pub(super) fn flush(&mut self, fx: &mut Fx<'_>) {
+        if !self.is_active() {
+            return;
+        }
+        self.replicate(false, fx);
         for (txid, edit) in self.edits.iter().enumerate().skip(self.committed) {
             let is_stored = self.majority(|journal| journal.stored > txid);
             if !mutant!(fx, Bug::EditCommittedWithoutQuorum, is_stored, true) {
                 break;
             }
             fx.note(Event::EditCommitted { epoch: self.epoch, txid, edit: edit.clone() });
-            self.committed += 1;
+            (self.committed, self.waiting_since) = (txid + 1, None);
         }
         let ready = self.outbox.partition_point(|(length, ..)| *length <= self.committed);
         self.outbox.drain(..ready).for_each(|(_, to, message)| fx.send(to, message));
+        if self.committed == self.edits.len() {
+            return;
+        }
+        if !self.majority(|journal| !journal.is_out_of_sync) {
+            fx.exit("a majority of JournalNodes failed to store an edit");
+        } else if self.waiting_since.is_none() {
+            self.waiting_since = Some(fx.now());
+            let config = fx.config();
+            fx.arm(Timer::Journal, millis(config.connect_retry_ms.min(config.journal_timeout_ms)));
+        }
     }
 
-    pub(super) fn append(&mut self, edit: Edit, fx: &mut Fx<'_>) {
+    /// Adds an edit, which the next `flush` or `send` replicates.
+    pub(super) fn append(&mut self, edit: Edit) {
         self.edits.push(edit);
-        self.replicate(false, fx);
     }
 
     /// Sends a message once every edit that it may depend on is committed.
     pub(super) fn send(&mut self, to: NodeId, message: Message, fx: &mut Fx<'_>) {
         self.outbox.push_back((self.edits.len(), to, message));
-        self.commit(fx);
+        self.flush(fx);
     }
 }

@@ -1,15 +1,12 @@
 //! A JournalNode stores the edit log, and rejects every writer but the one with the newest epoch.
-//!
-//! It also stands in for ZooKeeper's failover lock, by reporting whether that writer is silent.
 
 use rehearsal_sim::mutant;
-use rehearsal_sim::protocol::{Input, NodeId};
-use rehearsal_sim::time::LocalTime;
+use rehearsal_sim::protocol::{ConnectionEvent, Input, NodeId};
 use rehearsal_sim::view::View;
 
+use super::election::Election;
 use super::namespace::Edit;
 use crate::hadoop::bugs::Bug;
-use crate::hadoop::config::millis;
 use crate::hadoop::{Fx, Hadoop, Message, Record};
 
 #[derive(Debug, Default)]
@@ -18,13 +15,16 @@ pub(crate) struct JournalNode {
     /// The epoch of the NameNode that last wrote `edits`.
     writer_epoch: u64,
     edits: Vec<Edit>,
-    lock_holder: Option<NodeId>,
-    lock_renewed: LocalTime,
+    /// The NameNode and its incarnation that this process made its promise to.
+    promised_to: Option<(NodeId, u64)>,
+    /// After a restart, it accepts no edits until the writer starts a new segment.
+    pub(crate) has_segment: bool,
+    election: Election,
 }
 
 impl JournalNode {
-    pub(crate) fn new(records: &[Record], fx: &Fx<'_>) -> JournalNode {
-        let mut node = JournalNode { lock_renewed: fx.now(), ..JournalNode::default() };
+    pub(crate) fn new(records: &[Record], fx: &mut Fx<'_>) -> JournalNode {
+        let mut node = JournalNode { election: Election::new(fx), ..JournalNode::default() };
         records.iter().for_each(|record| node.apply(record));
         node
     }
@@ -47,20 +47,22 @@ impl JournalNode {
     }
 
     pub(crate) fn step(&mut self, input: &Input<Hadoop>, fx: &mut Fx<'_>) {
-        let Input::Message { from, body } = input else { return };
+        self.election.step(input, fx);
+        let Input::Message { from, ref body } = *input else { return };
         let promised = self.promised;
         let reply = match *body {
-            Message::GetJournalState => {
-                let is_unlocked = promised == 0
-                    || self.lock_holder == Some(*from)
-                    || fx.now().since(self.lock_renewed) >= millis(fx.config().session_timeout_ms);
-                Message::JournalState { promised, is_unlocked }
-            }
-            Message::NewEpoch { epoch, incarnation } if epoch > promised => {
-                self.log(Record::Promised(epoch), fx);
-                (self.lock_holder, self.lock_renewed) = (Some(*from), fx.now());
-                let (writer_epoch, edits) = (self.writer_epoch, self.edits.clone());
-                Message::Promise { epoch, incarnation, writer_epoch, edits }
+            Message::TailEdits => Message::Edits(self.edits.clone()),
+            Message::NewEpoch { epoch, incarnation } => {
+                if epoch > promised {
+                    self.log(Record::Promised(epoch), fx);
+                    self.promised_to = Some((from, incarnation));
+                }
+                if (self.promised, self.promised_to) == (epoch, Some((from, incarnation))) {
+                    let (writer_epoch, edits) = (self.writer_epoch, self.edits.clone());
+                    Message::Promise { epoch, incarnation, writer_epoch, edits }
+                } else {
+                    Message::Fenced { promised }
+                }
             }
             Message::Journal { epoch, .. }
                 if mutant!(fx, Bug::JournalIgnoresEpoch, epoch < promised, false) =>
@@ -68,17 +70,25 @@ impl JournalNode {
                 Message::Fenced { promised }
             }
             // A writer sends its whole log until it gets an acknowledgement.
-            Message::Journal { epoch, first, ref edits } if first <= self.edits.len() => {
+            Message::Journal { epoch, first, ref edits, starts_segment }
+                if first <= self.edits.len() && (self.has_segment || starts_segment) =>
+            {
                 let length = first + edits.len();
                 if epoch != self.writer_epoch || length > self.edits.len() {
                     self.log(Record::Edits { epoch, first, edits: edits.clone() }, fx);
                 }
-                (self.lock_holder, self.lock_renewed) = (Some(*from), fx.now());
+                (self.has_segment, self.election.previous) = (true, Some(from));
+                self.promised_to.take_if(|_| epoch > promised);
                 Message::JournalAck { epoch, length }
             }
+            Message::Journal { epoch, .. } => Message::OutOfSync { epoch },
             _ => return,
         };
-        fx.send_synced(*from, reply);
+        fx.send_synced(from, reply);
+    }
+
+    pub(crate) fn connection(&mut self, peer: NodeId, event: ConnectionEvent, fx: &mut Fx<'_>) {
+        self.election.connection(peer, event, fx);
     }
 
     pub(crate) fn view(&self, view: &mut View) {

@@ -6,13 +6,20 @@ pub(super) mod client;
 pub(super) mod datanode;
 pub(super) mod disk;
 mod edit_log;
+mod election;
+mod failover;
+mod ipc;
 pub(super) mod journalnode;
+mod lease_recovery;
 pub(super) mod namenode;
 pub(super) mod namespace;
+mod pipeline;
 pub(super) mod placement;
+mod replicas;
 
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::time::Span;
 
 use super::Fx;
 use super::bugs::Bug;
@@ -22,59 +29,84 @@ pub(super) type BlockId = u32;
 /// Orders a node's reports: its incarnation and a sequence number.
 pub(super) type Version = (u64, u64);
 
-/// A block is written in this many packets, whatever its size.
-pub(super) const PACKETS: u32 = 4;
+/// After this time without a renewal, another writer can recover a lease.
+const LEASE_SOFT_LIMIT: Span = Span::secs(60);
 
-/// A block, or one replica of it. Only the size of its data is simulated.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+/// `ipc.client.connect.max.retries`: how often a server retries a refused connection.
+const CONNECT_RETRIES: u32 = 10;
+
+/// A block, or one replica of it. Only the length of its data is simulated.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Block {
     pub(super) id: BlockId,
-    /// The generation stamp, which every pipeline or lease recovery increments.
+    /// The generation stamp, which every append and recovery raises.
     stamp: u32,
-    /// The packets written so far.
-    pub(super) packets: u32,
-    /// The size when all packets are written.
     pub(super) bytes: u32,
 }
 
 impl Block {
     fn input(id: BlockId, fx: &Fx<'_>) -> Block {
-        Block { id, stamp: 0, packets: PACKETS, bytes: fx.config().block_size }
-    }
-
-    pub(super) fn size(self) -> u64 {
-        u64::from(self.bytes) * u64::from(self.packets) / u64::from(PACKETS)
+        Block { id, stamp: 0, bytes: fx.config().block_size }
     }
 
     fn is_replica_of(self, block: Block, fx: &Fx<'_>) -> bool {
-        let is_current = self.stamp == block.stamp && self.packets >= block.packets;
-        mutant!(fx, Bug::StaleReplicaAccepted, is_current, self.packets > 0)
+        let is_current = self.stamp >= block.stamp && self.bytes >= block.bytes;
+        mutant!(fx, Bug::StaleReplicaAccepted, is_current, self.bytes > 0)
     }
 }
 
-#[derive(Clone, Debug)]
+/// The parts of a block's write, each of which the whole pipeline acknowledges.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Part {
+    Setup,
+    Data,
+    Heartbeat,
+    /// The empty packet that finalizes the replicas.
+    Last,
+}
+
+#[derive(Clone, Copy, Debug)]
 pub(crate) struct Packet {
     pub(super) op: u64,
     /// The block, up to and including this packet.
-    pub(super) block: Block,
-    /// The rest of the pipeline after the receiver.
-    downstream: Vec<NodeId>,
+    block: Block,
+    part: Part,
+    pub(super) bytes: u32,
 }
 
 #[derive(Clone, Debug)]
 pub(crate) enum Request {
     LocateFile(u64),
-    LocateInput(BlockId),
-    /// Acquires the file's lease and allocates a block.
-    AddBlock {
+    LocateBlock(BlockId),
+    /// Acquires the file's lease for an output stream of the client `holder`.
+    Append {
+        stream: u64,
         file: u64,
-        bytes: u32,
+        holder: u64,
     },
-    UpdatePipeline {
-        block: Block,
-        failed: Vec<NodeId>,
+    Write {
+        stream: u64,
+        file: u64,
+        call: WriteCall,
     },
-    Complete(Block),
+    TransitionToStandby,
+}
+
+/// The calls that need the file's lease.
+#[derive(Clone, Debug)]
+pub(crate) enum WriteCall {
+    /// Closes the previous block, or abandons it if it is empty, and allocates the next.
+    AddBlock {
+        previous: Option<Block>,
+        excluded: Vec<NodeId>,
+    },
+    AddDataNode {
+        nodes: Vec<NodeId>,
+        excluded: Vec<NodeId>,
+    },
+    NewStamp,
+    UpdatePipeline(Block, Vec<NodeId>),
+    Complete(Option<Block>),
 }
 
 #[derive(Clone, Debug)]
@@ -85,12 +117,18 @@ pub(crate) enum Response {
         block: Option<Block>,
         nodes: Vec<NodeId>,
     },
+    /// The partial block that the append continues, and its replicas.
+    Opened(Option<(Block, Vec<NodeId>)>),
     Pipeline(Block, Vec<NodeId>),
-    Completed,
+    DataNode(Option<NodeId>),
+    Stamp(u32),
+    Done,
+    /// No DataNode has reported the last block yet.
+    NotReplicated,
     Standby,
-    RetryLater,
-    /// The client does not hold the lease, or no DataNode is left to write to.
-    Denied,
+    SafeMode,
+    /// Any other error, including a call that has used up its retries.
+    Failed,
 }
 
 /// The entry of a table that is indexed by block ID and grows on demand.

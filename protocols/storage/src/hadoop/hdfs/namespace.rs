@@ -4,36 +4,58 @@ use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::LocalTime;
 
+use super::lease_recovery::Recovery;
 use super::{Block, BlockId};
 use crate::hadoop::Fx;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Edit {
-    AddBlock { op: u64, file: u64, block: Block, pipeline: Vec<NodeId> },
-    UpdatePipeline { id: BlockId, pipeline: Vec<NodeId> },
-    RevokeLease(BlockId),
-    Close { file: u64, block: Block },
+    Open {
+        stream: u64,
+        file: u64,
+        holder: u64,
+    },
+    NewStamp,
+    /// Adds a block, reopens the last one, or changes the pipeline of an open one.
+    SetPipeline {
+        file: u64,
+        block: Block,
+        nodes: Vec<NodeId>,
+    },
+    /// Fixes the length of the file's open block. An empty one is dropped.
+    Close {
+        file: u64,
+        block: Block,
+    },
+    RevokeLease(u64),
+    /// Closes the file.
+    Release(u64),
+    RollLog,
 }
 
-/// The right to write a file's block under construction.
+/// The right to write a file.
 #[derive(Debug)]
 pub(super) struct Lease {
-    pub(super) file: u64,
-    pub(super) block: Block,
-    /// Each of these nodes has every acknowledged packet.
-    pub(super) pipeline: Vec<NodeId>,
-    pub(super) renewed: LocalTime,
-    /// Once the lease is revoked, the fenced replicas and their lengths.
-    pub(super) recovery: Option<Vec<(NodeId, u32)>>,
+    pub(super) stream: u64,
+    pub(super) holder: u64,
+    /// The block under construction. Each node of its pipeline has every acknowledged packet.
+    pub(super) open: Option<(Block, Vec<NodeId>)>,
+    /// Set once the lease is revoked.
+    pub(super) recovery: Option<Recovery>,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Namespace {
-    /// By ID. A block has no packets here until it is closed.
+    /// By ID, as they were last closed. A new block is empty until then.
     pub(super) blocks: Vec<Block>,
-    pub(super) leases: Vec<Lease>,
-    /// The block that each client operation was given.
-    pub(super) retry_cache: SortedMap<u64, BlockId>,
+    /// By file.
+    pub(super) leases: SortedMap<u64, Lease>,
+    /// When each client last renewed its leases or opened a file.
+    pub(super) renewals: SortedMap<u64, LocalTime>,
+    /// Every stream that was opened, and whether its writer closed it.
+    pub(super) retry_cache: SortedMap<u64, bool>,
+    /// The latest generation stamp.
+    pub(super) stamp: u32,
     last_blocks: SortedMap<u64, BlockId>,
 }
 
@@ -47,48 +69,66 @@ impl Namespace {
 
     pub(super) fn apply(&mut self, edit: Edit, now: LocalTime) {
         match edit {
-            Edit::AddBlock { op, file, block, pipeline } => {
-                self.blocks.push(block);
-                self.retry_cache.insert(op, block.id);
-                self.leases.push(Lease { file, block, pipeline, renewed: now, recovery: None });
+            Edit::Open { stream, file, holder } => {
+                self.retry_cache.insert(stream, false);
+                self.renewals.insert(holder, now);
+                self.leases.insert(file, Lease { stream, holder, open: None, recovery: None });
             }
-            Edit::UpdatePipeline { id, pipeline } => {
-                if let Some(lease) = self.lease(id) {
-                    lease.block.stamp += 1;
-                    lease.pipeline = pipeline;
+            Edit::NewStamp => self.stamp += 1,
+            Edit::SetPipeline { file, block, nodes } => {
+                if block.id as usize == self.blocks.len() {
+                    self.blocks.push(block);
                 }
-            }
-            Edit::RevokeLease(id) => {
-                if let Some(lease) = self.lease(id) {
-                    lease.block.stamp += 1;
-                    lease.recovery = Some(Vec::new());
+                self.stamp = self.stamp.max(block.stamp);
+                if let Some(lease) = self.leases.get_mut(&file) {
+                    lease.open = Some((block, nodes));
                 }
             }
             Edit::Close { file, block } => {
-                self.leases.retain(|lease| lease.block.id != block.id);
+                if let Some(lease) = self.leases.get_mut(&file) {
+                    lease.open = None;
+                }
                 self.blocks[block.id as usize] = block;
-                if block.packets > 0 {
+                if block.bytes > 0 {
                     self.last_blocks.insert(file, block.id);
                 }
             }
+            Edit::RevokeLease(file) => {
+                self.stamp += 1;
+                if let Some(lease) = self.leases.get_mut(&file) {
+                    lease.recovery = Some(Recovery::new(self.stamp));
+                }
+            }
+            Edit::Release(file) => {
+                if let Some(lease) = self.leases.remove(&file) {
+                    self.retry_cache.insert(lease.stream, lease.recovery.is_none());
+                }
+            }
+            Edit::RollLog => {}
         }
     }
 
-    pub(super) fn lease(&mut self, id: BlockId) -> Option<&mut Lease> {
-        self.leases.iter_mut().find(|lease| lease.block.id == id)
+    /// The stream's lease, unless it was revoked.
+    pub(super) fn held_lease(&self, file: u64, stream: u64) -> Option<&Lease> {
+        self.leases.get(&file).filter(|lease| lease.stream == stream && lease.recovery.is_none())
     }
 
-    /// The block's lease, unless it was revoked.
-    pub(super) fn held_lease(&self, id: BlockId) -> Option<&Lease> {
-        self.leases.iter().find(|lease| lease.block.id == id && lease.recovery.is_none())
-    }
-
-    pub(super) fn last_block(&self, file: u64, fx: &Fx<'_>) -> Option<BlockId> {
+    pub(super) fn last_block(&self, file: u64, fx: &Fx<'_>) -> Option<Block> {
         let input = u32::try_from(file).ok().filter(|id| *id < fx.config().input_blocks);
-        self.last_blocks.get(&file).copied().or(input)
+        self.last_blocks.get(&file).copied().or(input).map(|id| self.blocks[id as usize])
+    }
+
+    /// The pipeline of a block under construction.
+    pub(super) fn pipeline(&self, id: BlockId) -> Option<&[NodeId]> {
+        let mut open = self.leases.values().filter_map(|lease| lease.open.as_ref());
+        open.find(|(block, _)| block.id == id).map(|(_, nodes)| &nodes[..])
     }
 
     pub(super) fn complete_blocks(&self) -> impl Iterator<Item = Block> {
-        self.blocks.iter().copied().filter(|block| block.packets > 0)
+        let mut blocks = self.blocks.clone();
+        for (open, _) in self.leases.values().filter_map(|lease| lease.open.as_ref()) {
+            blocks[open.id as usize].bytes = 0;
+        }
+        blocks.into_iter().filter(|block| block.bytes > 0)
     }
 }

@@ -1,6 +1,6 @@
 //! Runs task attempts on a DataNode, and serves their map output.
 
-use rehearsal_sim::protocol::{Input, NodeId};
+use rehearsal_sim::protocol::{ConnectionEvent, Input, NodeId};
 use rehearsal_sim::service::Outcome;
 use rehearsal_sim::time::{LocalTime, Span};
 use rehearsal_sim::view::View;
@@ -12,7 +12,7 @@ use crate::hadoop::config::millis;
 use crate::hadoop::hdfs::client::Client;
 use crate::hadoop::hdfs::disk::Disk;
 use crate::hadoop::hdfs::{Request, Version};
-use crate::hadoop::{Fx, Hadoop, Message, Timer, plot_transfer};
+use crate::hadoop::{Fx, Hadoop, Message, Timer, is_failure, plot_transfer};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
@@ -82,10 +82,31 @@ impl Worker {
         Worker { master, hdfs, containers, outputs, reported: version, assigned: version }
     }
 
-    pub(crate) fn step(&mut self, input: &Input<Hadoop>, disk: &mut Disk, fx: &mut Fx<'_>) {
-        if let Some((id, outcome)) = self.hdfs.step(input, fx) {
-            return self.advance(id, outcome == Outcome::Ok(()), disk, fx);
+    pub(crate) fn connection(
+        &mut self,
+        peer: NodeId,
+        event: ConnectionEvent,
+        disk: &mut Disk,
+        fx: &mut Fx<'_>,
+    ) {
+        self.hdfs.connection(peer, event, fx);
+        self.finish_io(disk, fx);
+        if is_failure(event) {
+            for id in Vec::from_iter(self.containers.iter().map(|c| c.attempt.id)) {
+                self.fetched(id, peer, &[], fx);
+            }
         }
+    }
+
+    fn finish_io(&mut self, disk: &mut Disk, fx: &mut Fx<'_>) {
+        while let Some((id, outcome)) = self.hdfs.ended.pop() {
+            self.advance(id, outcome == Outcome::Ok(()), disk, fx);
+        }
+    }
+
+    pub(crate) fn step(&mut self, input: &Input<Hadoop>, disk: &mut Disk, fx: &mut Fx<'_>) {
+        self.hdfs.step(input, fx);
+        self.finish_io(disk, fx);
         match *input {
             Input::Timer(Timer::TaskStatus) => self.report(fx),
             Input::Timer(Timer::Computed(id)) => self.advance(id, true, disk, fx),
@@ -150,7 +171,7 @@ impl Worker {
             let (phase, maps) = if partition(attempt.task, fx).is_some() {
                 (Phase::Shuffling, fx.config().input_blocks)
             } else {
-                self.hdfs.read(attempt.id, Request::LocateInput(attempt.task), fx);
+                self.hdfs.read(attempt.id, Request::LocateBlock(attempt.task), fx);
                 (Phase::Reading, 0)
             };
             self.containers.push(Container { attempt, phase, shuffle: Shuffle::new(maps) });
@@ -173,7 +194,7 @@ impl Worker {
             Phase::Reading => return container.compute(config.block_size.into(), fx),
             Phase::Computing { .. } if partition(task, fx).is_some() => {
                 // Each attempt has its own file, apart from the workload's. The master commits one.
-                self.hdfs.append(id, u64::MAX - id, reduce_bytes(fx), fx);
+                self.hdfs.append(id, u64::MAX - id, reduce_bytes(fx), 1, fx);
                 Phase::Writing
             }
             Phase::Computing { .. } => {
