@@ -5,7 +5,7 @@ use rehearsal_protocols_testing::scenarios::run_text;
 use rehearsal_sim::record::{Head, Judgement};
 
 fn run(settings: &str) -> Head {
-    let text = format!("protocol = 'hadoop'\nduration = '30m'\n{settings}");
+    let text = format!("protocol = 'hadoop'\nduration = '35m'\n{settings}");
     run_text(ALL, &text).unwrap()
 }
 
@@ -23,10 +23,10 @@ fn slow_disks_cause_no_timeouts() {
 fn only_a_finished_repair_has_a_duration() {
     for (faults, verdict) in [
         ("{ at = '5s', crash = 'n1' }", Judgement::Pass),
-        ("{ at = '29m', crash = 'n1' }", Judgement::Inconclusive),
+        ("{ at = '34m', crash = 'n1' }", Judgement::Inconclusive),
         ("{ at = '5s', crash = 'datanodes' }", Judgement::Inconclusive),
         (
-            "{ at = '5s', crash = 'n1' }, { at = '15m', crash = ['n2', 'n3', 'n4'] }",
+            "{ at = '5s', crash = 'n1' }, { at = '17m', crash = ['n2', 'n3', 'n4'] }",
             Judgement::Inconclusive,
         ),
     ] {

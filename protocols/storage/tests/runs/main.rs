@@ -5,5 +5,6 @@ mod counter;
 mod disaster_recovery;
 mod family;
 mod hadoop;
+mod hdfs;
 mod primary_backup;
 mod shared_set;

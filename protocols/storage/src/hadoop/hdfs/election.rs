@@ -22,6 +22,8 @@ struct Session {
 pub(super) struct Election {
     sessions: Vec<Session>,
     holder: Option<NodeId>,
+    /// Whether the holder has confirmed that it has a majority.
+    is_claimed: bool,
     /// The NameNode that was active last, which its successor must fence.
     pub(super) previous: Option<NodeId>,
     /// After a restart, the lock is kept for the NameNode that the other nodes granted it to.
@@ -46,12 +48,17 @@ impl Election {
     pub(super) fn step(&mut self, input: &Input<Hadoop>, fx: &mut Fx<'_>) {
         match *input {
             Input::Message { from, body: Message::GetJournalState { has_lock } } => {
+                // The holder has restarted or stepped down.
+                if self.is_claimed && !has_lock && self.holder == Some(from) {
+                    self.release(fx);
+                }
                 self.sessions.retain(|session| session.node != from);
                 self.sessions.push(Session { node: from, renewed: fx.now(), has_lock });
                 if self.holder.is_none() {
                     return self.grant(false, fx);
                 }
                 if has_lock && self.holder == Some(from) {
+                    self.is_claimed = true;
                     self.renew(fx);
                 }
                 fx.send(
@@ -127,10 +134,10 @@ impl Election {
 
     fn release(&mut self, fx: &mut Fx<'_>) {
         let Some(holder) = self.holder.take() else { return };
-        [Timer::SessionExpiry, Timer::ProbeHost, Timer::HealthTimeout]
-            .map(|timer| fx.disarm(timer));
-        let is_split = self.sessions.iter().any(|s| s.node == holder && !s.has_lock)
-            && self.previous != Some(holder);
+        for timer in [Timer::SessionExpiry, Timer::ProbeHost, Timer::HealthTimeout] {
+            fx.disarm(timer);
+        }
+        let is_split = !std::mem::take(&mut self.is_claimed);
         self.sessions.retain(|session| session.node != holder || is_split);
         self.grant(is_split, fx);
         fx.send(holder, Message::JournalState { holder: self.holder, previous: self.previous });
