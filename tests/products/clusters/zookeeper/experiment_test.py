@@ -12,7 +12,7 @@ from .ensemble import LEADER, read_states
 from .metrics import expired_sessions, lock_metrics
 from .plan import SHARED, Plan
 
-SET_DATA, CLOSE_SESSION = 5, -11
+SET_DATA, CLOSE = 5, -11
 
 
 def plan(text: str) -> Plan:
@@ -25,9 +25,9 @@ def plan(text: str) -> Plan:
     return translated
 
 
-def log_file(*transactions: tuple[int, int, int]) -> bytes:
-    """Each transaction has a session, a time and a type."""
-    bodies = [struct.pack(">qiqqi", session, 0, at, at, kind) + b"data" for session, at, kind in transactions]
+def log_file(*transactions: tuple[int, int, int, int]) -> bytes:
+    """Each transaction has a session, a cxid, a time and a type."""
+    bodies = [struct.pack(">qiqqi", session, cxid, at, at, kind) + b"data" for session, cxid, at, kind in transactions]
     return bytes(16) + b"".join(struct.pack(">qi", 1, len(body)) + body + b"B" for body in bodies) + bytes(100)
 
 
@@ -40,6 +40,7 @@ class PlanTest(unittest.TestCase):
     def test_refusals(self) -> None:
         for text, cause in (
             ('zookeeper.reads = "quorum"', "local, sync"),
+            ('zookeeper.maxSessionTimeout = "1500us"', "whole number of milliseconds"),
             ('zookeeper.watch = "once"', "zookeeper.watch"),
             ('zookeeper.hold_time = "1s"', "zookeeper.hold_time"),
             ('zookeeper.reconnect_delay = "1s"', "zookeeper.reconnect_delay"),
@@ -59,10 +60,10 @@ class LogTest(unittest.TestCase):
         )
         self.assertEqual(read_states(log), [(1.5, "looking"), (2, LEADER)])
 
-    def test_an_expiry_needs_a_majority_and_must_lie_in_the_run(self) -> None:
-        committed = log_file((1, 5, CLOSE_SESSION), (2, 15, SET_DATA), (3, 16, CLOSE_SESSION), (4, 20, CLOSE_SESSION))
-        uncommitted = log_file((5, 17, CLOSE_SESSION))
-        self.assertEqual(expired_sessions([[committed], [committed, uncommitted], []], 10, 20), 1)
+    def test_an_expiry_is_committed_in_the_run_and_no_client_requested_it(self) -> None:
+        committed = log_file((1, 7, 5, CLOSE), (2, 0, 15, SET_DATA), (3, 0, 16, CLOSE), (4, 0, 20, CLOSE))
+        uncommitted = log_file((5, 0, 17, CLOSE))
+        self.assertEqual(expired_sessions([[committed], [committed, uncommitted], []], 20), 1)
 
     def test_only_a_fencing_store_rejects_an_old_token(self) -> None:
         notes = [Note(at, ("write", token)) for at, token in ((10, "9"), (20, "9"), (95, "9"), (70, "10"), (80, "10"))]

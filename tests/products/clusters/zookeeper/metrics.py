@@ -14,23 +14,23 @@ FRAME_BYTES = 13
 CLOSE_SESSION = -11
 
 
-def closed_sessions(log: bytes) -> Iterator[tuple[int, int, int]]:
-    """The session, zxid and time of each `closeSession` in a log file, whose unused end is filled with zeros."""
+def expiries(log: bytes) -> Iterator[tuple[int, int, int]]:
+    """The session, zxid and time of each `closeSession` that has no client's request number (cxid)."""
     offset = FILE_HEADER_BYTES
     while offset + ENTRY.size <= len(log):
-        _, length, session, _, zxid, epoch_ms, kind = ENTRY.unpack_from(log, offset)
-        if not length:
+        _, length, session, cxid, zxid, epoch_ms, kind = ENTRY.unpack_from(log, offset)
+        if not length:  # the preallocated rest of the file
             return
-        if kind == CLOSE_SESSION:
+        if kind == CLOSE_SESSION and not cxid:
             yield session, zxid, epoch_ms
         offset += FRAME_BYTES + length
 
 
-def expired_sessions(servers: Sequence[Sequence[bytes]], from_ms: int, to_ms: int) -> int:
-    """Counts the sessions whose end a majority has logged. During a run, no client closes its own."""
-    copies = Counter(close for logs in servers for close in {close for log in logs for close in closed_sessions(log)})
+def expired_sessions(servers: Sequence[Sequence[bytes]], end_ms: int) -> int:
+    """Counts the sessions whose expiry is in the log files of a majority."""
+    copies = Counter(close for logs in servers for close in {close for log in logs for close in expiries(log)})
     committed = [close for close, count in copies.items() if count > len(servers) // 2]
-    return len({session for session, _, at in committed if from_ms <= at < to_ms})
+    return len({session for session, _, at in committed if at < end_ms})
 
 
 def count(notes: Sequence[Note], event: str) -> int:

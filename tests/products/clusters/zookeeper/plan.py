@@ -2,12 +2,23 @@
 
 from ..common.calls import CallPlan, nanoseconds
 from ..common.scenario import Scenario
+from ..common.table import Table
 
 RELEASE = "3.9.3"
-SERVER_DEFAULTS = {"tickTime": 2000, "initLimit": 10, "syncLimit": 5}
-OPTIONAL_SERVER_SETTINGS = ("minSessionTimeout", "maxSessionTimeout")
+OPTIONAL_SERVER_TIMES = ("minSessionTimeout", "maxSessionTimeout", "fastleader.maxNotificationInterval")
 # The process of the clients that no fault names.
 SHARED = "shared-clients"
+
+
+def milliseconds(table: Table, name: str, default: int | None = None) -> int:
+    """A setting that is a number of milliseconds or a duration."""
+    key = f"zookeeper.{name}"
+    if not isinstance(table.value(key, default), str):
+        return table.integer(key, default, minimum=1)
+    count, rest = divmod(nanoseconds(table.duration(key)), 10**6)
+    if rest or not count:
+        raise table.refusal(key, "must be a whole number of milliseconds, above 0")
+    return count
 
 
 class Plan:
@@ -22,14 +33,16 @@ class Plan:
         scenario.check_targets(
             [*self.roles, *self.servers, *self.clients, *self.contenders, "leader", "follower", "holder"]
         )
-        given = [key for key in OPTIONAL_SERVER_SETTINGS if table.has(f"zookeeper.{key}")]
         self.server_settings = {
-            key: table.integer(f"zookeeper.{key}", SERVER_DEFAULTS.get(key), minimum=1)
-            for key in (*SERVER_DEFAULTS, *given)
+            "tickTime": milliseconds(table, "tickTime", 2000),
+            "initLimit": table.integer("zookeeper.initLimit", 10, minimum=1),
+            "syncLimit": table.integer("zookeeper.syncLimit", 5, minimum=1),
+            **{key: milliseconds(table, key) for key in OPTIONAL_SERVER_TIMES if table.has(f"zookeeper.{key}")},
         }
         # The system properties of the client processes.
         self.client_settings: dict[str, object] = {
-            "sessionTimeout": table.integer("zookeeper.sessionTimeout", 30_000, minimum=1),
+            "sessionTimeout": milliseconds(table, "sessionTimeout", 30_000),
+            "closeOnStop": table.boolean("zookeeper.close_on_stop", False),
             "reads": table.choice("zookeeper.reads", ("local", "sync"), "local"),
         }
         if self.contenders:

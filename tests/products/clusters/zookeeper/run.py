@@ -91,7 +91,8 @@ class ZooKeeperRun:
         run = self._measure_calls(plan.calls) if plan.calls else Run({})
         run.metrics |= {
             "elections": len(elections),
-            "sessions_expired": metrics.expired_sessions(ensemble.transaction_logs(), zero, end),
+            "sessions_expired": metrics.expired_sessions(ensemble.transaction_logs(), end),
+            "sessions_lost": metrics.count(notes, "expired"),
             "disconnects": metrics.count(notes, "disconnected"),
             **(metrics.lock_metrics(notes, plan.has_fencing) if plan.contenders else {}),
         }
@@ -99,7 +100,6 @@ class ZooKeeperRun:
             "cpu_idle_percent": round(schedule.idle * 100),
             "fault_delay_ms": round(schedule.delay * 1000),
             "leaders_at_ms": [[node, max(0, at - zero)] for at, node in elections],
-            "expiries_seen_by_clients": metrics.count(notes, "expired"),
             "restart_until_election_ms": ensemble.restart_times(),
             "rolling_restart_finished_at_ms": [round(e.at * 1000) for e in schedule.events if e.kind == "rolled"],
         }

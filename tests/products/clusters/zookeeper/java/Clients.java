@@ -42,9 +42,11 @@ final class Clients {
             return new KeyValueClient(name)::start;
         }
         ClientLog log = new ClientLog(name + "-calls.log");
+        Session session = new Session(log, state -> { });
+        session.closeOnStop(() -> { });
         return (zero, from) -> {
             log.startClock(zero, from);
-            new Session(log, state -> { }).open();
+            session.open();
         };
     }
 

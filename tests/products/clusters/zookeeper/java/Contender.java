@@ -1,6 +1,7 @@
 import java.io.IOException;
 import java.util.Comparator;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
@@ -30,6 +31,7 @@ final class Contender {
     Contender(String name) throws IOException {
         log = new ClientLog(name + "-calls.log");
         session = new Session(log, event -> thread.execute(() -> onSessionEvent(event)));
+        session.closeOnStop(() -> CompletableFuture.runAsync(() -> enter(State.RELEASING), thread).join());
     }
 
     void start(long zero, long from) {
@@ -45,7 +47,8 @@ final class Contender {
         } else if (event == KeeperState.SyncConnected && state == State.RELEASING) {
             delete();
         } else if (event == KeeperState.SyncConnected) {
-            // An unanswered create may have succeeded.
+            // An unanswered create may have succeeded, and the new server may lag.
+            session.handle().sync(LOCK, (code, path, context) -> { }, null);
             list();
         }
     }

@@ -13,6 +13,7 @@ final class KeyValueClient {
     KeyValueClient(String name) throws IOException {
         driver = new CallDriver(name + ".plan", name + "-calls.log");
         session = new Session(driver, state -> { });
+        session.closeOnStop(() -> { });
     }
 
     static String path(int key) {

@@ -17,6 +17,20 @@ final class Session {
         this.listener = listener;
     }
 
+    /** With `close_on_stop`, SIGTERM runs `first` and then closes the session. */
+    void closeOnStop(Runnable first) {
+        if (Boolean.getBoolean("closeOnStop")) {
+            Runtime.getRuntime().addShutdownHook(new Thread(() -> {
+                first.run();
+                try {
+                    handle().close();
+                } catch (InterruptedException error) {
+                    Thread.currentThread().interrupt();
+                }
+            }));
+        }
+    }
+
     synchronized void open() {
         try {
             handle = new ZooKeeper(System.getProperty("servers"), Integer.getInteger("sessionTimeout"), this::process);
@@ -31,7 +45,7 @@ final class Session {
 
     private synchronized void process(WatchedEvent event) {
         KeeperState state = event.getState();
-        if (isConnected != (state == KeeperState.SyncConnected)) {
+        if (state != KeeperState.Closed && isConnected != (state == KeeperState.SyncConnected)) {
             isConnected = !isConnected;
             log.note(isConnected ? "connected" : "disconnected");
         }
