@@ -1,6 +1,8 @@
 """Process management and the interface that both products implement."""
 
+import socket
 import subprocess
+import sys
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable
@@ -9,6 +11,12 @@ from pathlib import Path
 
 NODES = range(3)
 DEADLINE_SECONDS = 120
+
+
+def bring_up_loopback() -> None:
+    if [name for _, name in socket.if_nameindex()] != ["lo"]:
+        sys.exit("run this in a new network namespace, with `unshare --net`")
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
 
 
 def wait_until(condition: Callable[[], object], interval: float = 0.02) -> None:

@@ -4,8 +4,6 @@ import argparse
 import os
 import random
 import signal
-import socket
-import subprocess
 import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -13,7 +11,7 @@ from contextlib import closing
 from functools import partial
 from pathlib import Path
 
-from cluster import NODES, Cluster, wait_until
+from cluster import NODES, Cluster, bring_up_loopback, wait_until
 from consul import Consul
 from zookeeper import ZooKeeper
 
@@ -85,9 +83,7 @@ def main() -> None:
         "measurements", nargs="+", choices=[*FAILOVERS, "session-expiry", "handover-silent", "handover-release"]
     )
     arguments = parser.parse_args()
-    if [name for _, name in socket.if_nameindex()] != ["lo"]:
-        parser.error("run this in a new network namespace, with `unshare --net`")
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    bring_up_loopback()
     with tempfile.TemporaryDirectory() as folder, closing(PRODUCTS[arguments.product](Path(folder))) as cluster:
         for node in NODES:
             cluster.start(node)

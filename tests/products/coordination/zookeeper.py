@@ -1,5 +1,6 @@
 """Debian's ZooKeeper, with a minimal client for its wire protocol."""
 
+import os
 import re
 import select
 import socket
@@ -114,7 +115,8 @@ class ZooKeeper(Cluster):
         (data / "zoo.cfg").write_text("\n".join(settings))
         java = ["java", "-Xmx64m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData"]
         main = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
-        return [*java, "-cp", "/usr/share/java/zookeeper.jar", main, str(data / "zoo.cfg")]
+        class_path = os.environ.get("CLASSPATH", "/usr/share/java/zookeeper.jar")
+        return [*java, "-cp", class_path, main, str(data / "zoo.cfg")]
 
     def is_leader(self, node: int) -> bool:
         with connect(node) as connection, connection.makefile("rb") as response:

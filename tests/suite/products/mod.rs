@@ -8,6 +8,7 @@ mod kafka;
 mod operations;
 mod pipeline;
 mod recordings;
+mod samples;
 mod settings;
 mod zookeeper;
 

@@ -1,11 +1,12 @@
-//! The ZooKeeper model, compared with recordings and the documented behaviour of ZooKeeper 3.8.0.
+//! The ZooKeeper model, compared with recordings and the documented behaviour of ZooKeeper.
 
 use rehearsal::sim::plan::Watch;
-use rehearsal::sim::record::Record;
+use rehearsal::sim::record::{Judgement, Record};
 
+use super::samples::{self, agree, sorted};
 use super::{load, traced};
 
-const MEASURED: &str = include_str!("../../products/coordination/zookeeper-3.8.0.txt");
+const MEASURED: &[&str] = &["zookeeper-3.8.0.txt", "zookeeper-clients-3.9.3.txt"];
 const SEEDS: u64 = 300;
 /// The recorded cluster, with the same network and disk as in the comparison with etcd.
 const CLUSTER: &str = "
@@ -26,35 +27,105 @@ fn runs(set: &[&str]) -> impl Iterator<Item = Record> + use<> {
     (0..SEEDS).map(move |seed| (loaded.entry.run)(&loaded.plan, seed, &Watch::QUIET))
 }
 
-fn sorted(times: impl Iterator<Item = f64>) -> Vec<f64> {
-    let mut times: Vec<f64> = times.collect();
-    times.sort_by(f64::total_cmp);
-    times
-}
-
-/// Milliseconds from the fault to the end of each run.
+/// Milliseconds from the last fault to the end of each run.
 fn after_fault(set: &[&str]) -> Vec<f64> {
-    sorted(runs(set).map(|run| (run.head.virtual_ns - run.faults[0].from_ns) as f64 / 1e6))
+    sorted(
+        runs(set)
+            .map(|run| (run.head.virtual_ns - run.faults.last().unwrap().from_ns) as f64 / 1e6),
+    )
 }
 
 fn measured(name: &str) -> Vec<f64> {
-    let line = MEASURED.lines().find_map(|line| line.strip_prefix(name)).unwrap();
-    sorted(line.split_whitespace().map(|time| time.parse().unwrap()))
+    samples::measured(MEASURED, name)
 }
 
-/// The two-sample Kolmogorov-Smirnov test at the 5% level.
-fn agree(a: &[f64], b: &[f64]) -> bool {
-    let cdf = |all: &[f64], at| all.partition_point(|time| *time <= at) as f64 / all.len() as f64;
-    let critical = 1.36 * (1.0 / a.len() as f64 + 1.0 / b.len() as f64).sqrt();
-    a.iter().chain(b).all(|at| (cdf(a, *at) - cdf(b, *at)).abs() < critical)
-}
-
-/// Prints the rows of the table in `docs/systems/zookeeper.md`.
 fn print_rows(name: &str, simulated: &[f64]) {
-    for (source, times) in [("real", &measured(name)[..]), ("simulated", simulated)] {
-        let cell = |percent| format!("{:.0}", times[(times.len() - 1) * percent / 100]);
-        println!("| `{name}` | {source} | {} |", [0, 10, 50, 90, 100].map(cell).join(" | "));
+    samples::print_row(name, &measured(name), simulated);
+}
+
+fn case(name: &str) -> String {
+    let path = format!("tests/cases/products/zookeeper/zookeeper-{name}.toml");
+    std::fs::read_to_string(crate::support::root().join(path)).unwrap()
+}
+
+#[test]
+fn calls_fail_within_seconds_without_a_quorum() {
+    let head = traced(&case("quorum-loss-no-errors"), &[]).head;
+    let calls = head.operations;
+    assert_eq!(head.verdict, Judgement::Fail);
+    assert!((0.6..0.72).contains(&((calls.failed + calls.unknown) as f64 / calls.called as f64)));
+    assert!(head.latency_ns.max < 2_500_000_000, "{:?}", head.latency_ns);
+}
+
+#[test]
+fn stalled_followers_and_frozen_hosts_behave_as_measured() {
+    for name in ["stalled-followers", "pause-keeps-sessions"] {
+        let head = traced(&case(name), &[]).head;
+        assert_eq!(head.verdict, Judgement::Pass, "{name}: {}", head.headline());
     }
+}
+
+#[test]
+fn the_java_client_gives_up_as_recorded() {
+    let fault = |more| {
+        format!("fault=[{{ at = '3s', kill = 'n1' }}, {{ at = '6s', kill = 'n2' }}, {more}]")
+    };
+    let client =
+        ["cluster={ clients = 1 }", "zookeeper={ sessionTimeout = 12000 }", "duration=45s"];
+    let one_call =
+        "workload={ rate = '1/s', arrivals = 'constant', start = '14s', stop = '15500ms' }";
+    let errors = |delay| {
+        let (fault, delay) = (fault(""), format!("zookeeper.reconnect_delay={delay}"));
+        let runs = runs(&[&client[..], &[&fault, one_call, "duration=19s", &delay]].concat());
+        sorted(runs.map(|run| run.head.metrics["unavailable_ns"] as f64 / 1e6))
+    };
+    let (last, lost) = (fault("{ at = '18500ms', kill = 'n3' }"), "ends_on.event=SessionLost");
+    let expiries = after_fault(&[&client[..], &[&last, lost]].concat());
+    for (name, simulated) in [("connection-loss", errors("0s..1s")), ("client-expiry", expiries)] {
+        print_rows(name, &simulated);
+        assert!(agree(&measured(name), &simulated), "{name}");
+    }
+    assert!(!agree(&measured("connection-loss"), &errors("0s..2s")));
+}
+
+/// The real times also include the death of the JVM, so the simulated ones are lower bounds.
+#[test]
+fn the_clients_of_a_killed_follower_reconnect_over_a_second() {
+    // The partition keeps the client off the leader, and only a follower forwards a write.
+    let faults = "fault=[{ at = '0s', for = '5s', partition = [['client1'], ['n3']] }, \
+        { at = '6s', on.message = 'Forward', kill = 'it' }]";
+    let writes = "workload={ rate = '200/s', arrivals = 'constant', start = '6s', mix.put = 1 }";
+    let runs = runs(&[
+        "cluster={ clients = 1 }",
+        "zookeeper={ sessionTimeout = 4000 }",
+        "duration=7200ms",
+        faults,
+        writes,
+    ]);
+    let simulated = sorted(runs.map(|run| run.head.metrics["unavailable_ns"] as f64 / 1e6));
+    print_rows("reconnect", &simulated);
+    let (real, last) = (measured("reconnect"), simulated.len() - 1);
+    assert!((100.0..150.0).contains(&simulated[0]) && (1050.0..1110.0).contains(&simulated[last]));
+    assert!(simulated[last / 2] < real[real.len() / 2]);
+}
+
+#[test]
+fn a_stopped_holder_frees_the_lock_at_once_only_if_it_closes_its_session() {
+    for (closes, expired, handover_ms) in [(true, 0, 0..1100), (false, 1, 2600..8100)] {
+        let closes = format!("zookeeper.close_on_stop={closes}");
+        let metrics =
+            traced(CLUSTER, &["fault=[{ at = '5s', stop = 'holder' }]", &closes]).head.metrics;
+        assert_eq!((metrics["sessions_expired"], metrics["stops_forced"]), (expired, 0));
+        assert!(handover_ms.contains(&(metrics["handover_ns"] / 1_000_000)), "{metrics:?}");
+    }
+}
+
+#[test]
+fn a_rolling_restart_waits_until_each_server_serves() {
+    let restart = "fault=[{ at = '5s', rolling_restart = { nodes = 'servers' } }]";
+    let metrics = traced(CLUSTER, &[restart]).head.metrics;
+    let counts = ["rolling_restarts", "elections", "sessions_expired"].map(|name| metrics[name]);
+    assert_eq!(counts, [1, 2, 0]);
 }
 
 #[test]
@@ -101,10 +172,17 @@ fn times_without_processing_cost_are_lower_bounds() {
 }
 
 #[test]
-fn servers_grant_2_to_20_ticks() {
-    for (requested, granted) in [(100, 400.0), (60_000, 4000.0)] {
-        let timeout = format!("zookeeper.sessionTimeout={requested}");
-        let times = after_fault(&[CRASH_AFTER_PING, EXPIRY, &timeout, "zookeeper.tickTime=200"]);
+fn servers_grant_a_timeout_within_their_limits() {
+    for (requested, limit, granted) in [
+        (300, "syncLimit=5", 400.0),
+        (60_000, "syncLimit=5", 4000.0),
+        (300, "minSessionTimeout=2s", 2000.0),
+        (60_000, "maxSessionTimeout=9s", 9000.0),
+    ] {
+        let [timeout, limit] =
+            [&format!("sessionTimeout={requested}"), limit].map(|set| format!("zookeeper.{set}"));
+        let times =
+            after_fault(&[CRASH_AFTER_PING, EXPIRY, &timeout, &limit, "zookeeper.tickTime=200"]);
         assert!(times.iter().all(|time| (granted..granted + 310.0).contains(time)), "{times:?}");
     }
 }
@@ -120,6 +198,10 @@ fn invalid_settings_name_the_cause() {
     for (setting, cause) in [
         ("zookeeper.tickTime=0", "tickTime"),
         ("zookeeper.syncLimit=0", "syncLimit"),
+        ("zookeeper.syncLimit=10s", "a number of ticks"),
+        ("zookeeper.initLimit=-1", "a number of ticks"),
+        ("zookeeper.maxSessionTimeout=1s", "the minimum is 4s"),
+        ("zookeeper.fastleader.maxNotificationInterval=0", "cannot be zero"),
         ("zookeeper.reconnect_delay=0s", "is too short"),
         ("cluster.stores=0", "the lock protects a store"),
         ("cluster.servers=32", "the limit is 31"),

@@ -10,54 +10,50 @@ use super::replica::Replica;
 use super::serf::{Serf, Stage};
 use super::{Fx, Role, Timer};
 
-/// Both `AutopilotInterval` and the default `server_stabilization_time`.
+/// `AutopilotInterval`.
 const INTERVAL: Span = Span::secs(10);
 
 #[derive(Debug)]
 pub(super) struct Autopilot {
     /// The voters that were last requested.
     target: Members,
-    /// The servers that were alive at the previous check.
-    were_alive: Vec<NodeId>,
+    /// The failed servers that the last check chose to remove.
+    dead: Vec<NodeId>,
 }
 
 impl Autopilot {
-    pub(super) fn new(replica: &Replica, serf: &Serf, fx: &mut Fx<'_>) -> Autopilot {
+    pub(super) fn new(replica: &Replica, fx: &mut Fx<'_>) -> Autopilot {
         fx.arm(Timer::Autopilot, INTERVAL);
-        let were_alive = fx.all(Role::Server).filter(|server| serf.is_alive(*server)).collect();
-        Autopilot { target: replica.voters.clone(), were_alive }
+        Autopilot { target: replica.voters.clone(), dead: Vec::new() }
     }
 
-    /// Runs after every step. A leader that leaves removes itself first.
-    pub(super) fn remove_left(&mut self, replica: &mut Replica, serf: &Serf, fx: &mut Fx<'_>) {
-        let (me, is_leaving) = (fx.me(), serf.stage > Stage::Member);
-        let has_left =
-            |server: &NodeId| serf.swim.has_left(*server) || (*server == me && is_leaving);
-        let left = self.target.iter().find(has_left);
-        if let Some(server) = left.filter(|_| self.target.len() > 1) {
-            self.request(self.target.without(server), replica, fx);
+    /// Chooses the failed servers for removal, unless they are half of the voters or more.
+    pub(super) fn check(&mut self, replica: &Replica, serf: &Serf, fx: &mut Fx<'_>) {
+        fx.arm(Timer::Autopilot, INTERVAL);
+        self.dead = replica.voters.iter().filter(|server| !serf.is_alive(*server)).collect();
+        if !fx.config().autopilot.cleanup_dead_servers
+            || 2 * self.dead.len() >= replica.voters.len()
+        {
+            self.dead.clear();
         }
     }
 
-    /// Promotes stable servers, and removes failed ones unless they are half of the voters or more.
-    pub(super) fn check(&mut self, replica: &mut Replica, serf: &Serf, fx: &mut Fx<'_>) {
-        let previous = std::mem::replace(self, Autopilot::new(replica, serf, fx));
-        self.target = previous.target;
-        let voters = &replica.voters;
-        let failed = voters.iter().filter(|server| !serf.is_alive(*server)).count();
-        let prunes = fx.config().autopilot.cleanup_dead_servers && 2 * failed < voters.len();
-        let is_voter = |server: &NodeId| match (voters.contains(*server), serf.is_alive(*server)) {
-            (true, is_alive) => is_alive || !prunes,
-            (false, is_alive) => is_alive && previous.were_alive.contains(server),
+    /// Runs after every step. A leader that leaves removes itself first, unless it is the only voter.
+    pub(super) fn reconcile(&mut self, replica: &mut Replica, serf: &Serf, fx: &mut Fx<'_>) {
+        let me = fx.me();
+        let should_vote = |server: &NodeId| match *server {
+            _ if *server == me => serf.stage == Stage::Member,
+            server if serf.is_alive(server) => true,
+            server if serf.swim.has_left(server) => false,
+            server => replica.voters.contains(server) && !self.dead.contains(&server),
         };
-        let target = Members::of(fx.all(Role::Server).filter(is_voter));
-        if target != self.target && serf.stage == Stage::Member {
-            self.request(target, replica, fx);
+        if self.target.iter().eq(fx.all(Role::Server).filter(should_vote)) {
+            return;
         }
-    }
-
-    fn request(&mut self, members: Members, replica: &mut Replica, fx: &mut Fx<'_>) {
-        self.target = members.clone();
-        replica.receive(fx.me(), RaftMessage::ChangeMembers { step: 0, members }, fx);
+        let members = Members::of(fx.all(Role::Server).filter(should_vote));
+        if !members.is_empty() {
+            self.target = members.clone();
+            replica.receive(me, RaftMessage::ChangeMembers { step: 0, members }, fx);
+        }
     }
 }

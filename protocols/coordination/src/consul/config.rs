@@ -13,6 +13,13 @@ use crate::duration_limits;
 /// Settings of Consul 1.7 and of the apps that use it. Durations are at most 24h.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
+#[schemars(extend("x-unsupported" = {
+    "limits": "is not modelled",
+    "min_quorum": "is not modelled",
+    "server_stabilization_time": "is not modelled",
+    "session_ttl_min": "is not modelled",
+    "skip_leave_on_interrupt": "is not modelled",
+}))]
 pub(crate) struct Config {
     /// Short for `performance.raft_multiplier`.
     #[schemars(range(min = 1, max = 10))]

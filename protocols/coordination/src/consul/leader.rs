@@ -34,13 +34,13 @@ pub(super) struct Leader {
 }
 
 impl Leader {
-    pub(super) fn new(replica: &Replica, serf: &Serf, fx: &mut Fx<'_>) -> Leader {
+    pub(super) fn new(replica: &Replica, fx: &mut Fx<'_>) -> Leader {
         let term = replica.status().epoch;
         fx.note(Event::LeaderEstablished { term });
         let since_start = replica.state().sessions.iter().map(|session| (session.id, LocalTime(0)));
         let renewals = mutant!(fx, Bug::TtlNotResetOnFailover, Vec::new(), since_start.collect());
         Leader {
-            autopilot: Autopilot::new(replica, serf, fx),
+            autopilot: Autopilot::new(replica, fx),
             term,
             serial: 0,
             proposal: None,
@@ -92,7 +92,7 @@ impl Leader {
         {
             replica.receive(rpc.sender.client, rpc.message(), fx);
         }
-        self.autopilot.remove_left(replica, serf, fx);
+        self.autopilot.reconcile(replica, serf, fx);
     }
 
     fn expiry(&self, fx: &mut Fx<'_>) -> Option<Request> {

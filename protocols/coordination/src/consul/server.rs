@@ -55,7 +55,7 @@ impl Server {
             },
             Input::Timer(Timer::Autopilot) => {
                 if let Some(leader) = &mut self.leader {
-                    leader.autopilot.check(&mut self.replica, &self.serf, fx);
+                    leader.autopilot.check(&self.replica, &self.serf, fx);
                 }
             }
             Input::WriteFailed { lost } => self.replica.step(Input::WriteFailed { lost }, fx),
@@ -69,8 +69,7 @@ impl Server {
             }
         }
         if self.replica.server().is_established_leader() {
-            let leader =
-                self.leader.get_or_insert_with(|| Leader::new(&self.replica, &self.serf, fx));
+            let leader = self.leader.get_or_insert_with(|| Leader::new(&self.replica, fx));
             leader.reconcile(&mut self.replica, &self.serf, fx);
         }
         if self.leader.take_if(|_| !self.replica.server().is_established_leader()).is_some() {

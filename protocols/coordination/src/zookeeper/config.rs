@@ -16,6 +16,15 @@ const MAX_CONTENDERS: u64 = 1000;
 /// The others describe the applications.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
+#[schemars(extend("x-unsupported" = {
+    "cnxTimeout": "is not modelled",
+    "forceSync": "is not modelled",
+    "globalOutstandingLimit": "is not modelled",
+    "leaderServes": "is not modelled",
+    "localSessionsEnabled": "is not modelled",
+    "maxClientCnxns": "is not modelled",
+    "snapCount": "is not modelled",
+}))]
 pub(crate) struct Config {
     /// The length of a tick in milliseconds. The leader pings twice and expires sessions once per tick.
     #[serde(rename = "tickTime")]

@@ -76,7 +76,7 @@ impl Session {
         self.state == State::Connected
     }
 
-    /// Checks the timeouts, as the library does before it sends a request, and returns whether it can
+    /// Checks the timeouts, as the library does before it uses the socket, and returns whether it can
     /// send. The timer may be overdue after a freeze.
     pub(super) fn wake(&mut self, fx: &mut Fx<'_>) -> bool {
         if matches!(self.state, State::Connecting | State::Connected) {
@@ -114,6 +114,9 @@ impl Session {
         input: Input<ZooKeeper>,
         fx: &mut Fx<'_>,
     ) -> Option<SessionEvent> {
+        if let Input::Message { .. } = input {
+            self.wake(fx);
+        }
         match input {
             Input::Timer(Timer::Connect) => self.connect(fx),
             Input::Timer(Timer::KeepAlive) => self.keep_alive(fx),
