@@ -1,0 +1,1 @@
+"""Records Cassandra with its Java driver."""
