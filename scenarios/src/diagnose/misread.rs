@@ -118,9 +118,11 @@ fn sentence(tree: &Tree, at: &Path, message: &str) -> Finding {
     let help = help.or(text.is_some_and(is_reversed_range).then_some("swap the bounds"));
     // A drift is no probability, and its error already names the unit.
     let is_drift = text.is_some_and(|text| Drift::parse(text).is_err_and(|own| own == message));
+    // No other value would help if the key itself is unsupported.
+    let blames_key = message.starts_with(&last_key(at));
     Finding::error(tree.site(at), what)
         .help_if(help.map(str::to_owned))
-        .help_if(value.filter(|_| !is_drift).and_then(percentage))
+        .help_if(value.filter(|_| !is_drift && !blames_key).and_then(percentage))
 }
 
 fn is_reversed_range(text: &str) -> bool {
