@@ -15,7 +15,7 @@ fn a_killed_cassandra_cluster_keeps_its_commit_log() {
 
 #[test]
 fn a_rolling_restart_waits_for_an_akka_member_to_join() {
-    let fault = "fault = [{ at = '3s', rolling_restart = { nodes = ['n2', 'n3'] } }]";
+    let fault = "fault = [{ at = '3s', grace = '0s', rolling_restart = { nodes = ['n2', 'n3'] } }]";
     let stops =
         |set: &[&str]| traced("protocol = 'akka'\nduration = '4200ms'", set).head.metrics["stops"];
     assert_eq!(stops(&[fault]), 1);

@@ -31,6 +31,8 @@ enum State {
 pub(super) struct Actor {
     state: State,
     mailbox: VecDeque<Envelope>,
+    /// Whether a `PoisonPill` is at the end of the mailbox.
+    is_terminating: bool,
     /// The ID of the last envelope from each member.
     last_ids: Vec<(u64, u64)>,
     count: u64,
@@ -55,6 +57,7 @@ impl Actor {
         Actor {
             state: State::Idle,
             mailbox: VecDeque::new(),
+            is_terminating: false,
             last_ids: vec![(0, 0); fx.all(Role::Member).count()],
             count: 0,
             writes: 0,
@@ -74,7 +77,7 @@ impl Actor {
         let is_backing_off = matches!(self.state, State::BackingOff);
         let capacity =
             if is_backing_off { STASH_CAPACITY } else { fx.config().mailbox_capacity as usize };
-        if let State::Stopped = self.state {
+        if self.is_terminating || matches!(self.state, State::Stopped) {
             dead_letters("no actor", 1, fx);
         } else if (1..=self.mailbox.len()).contains(&capacity) {
             dead_letters("mailbox full", 1, fx);
@@ -164,6 +167,16 @@ impl Actor {
     fn restart(&mut self, fx: &mut Fx<'_>) {
         (self.state, self.count, self.started) = (State::Idle, 0, fx.now());
         fx.count("actor_restarts", 1);
+    }
+
+    /// The actor first handles the messages that are already in its mailbox.
+    pub(super) fn terminate(&mut self) {
+        self.is_terminating = true;
+    }
+
+    /// A backoff does not delay the termination.
+    pub(super) fn has_terminated(&self) -> bool {
+        self.is_terminating && !matches!(self.state, State::Processing(_) | State::Writing(_))
     }
 
     pub(super) fn stop(&mut self, fx: &mut Fx<'_>) {

@@ -8,6 +8,7 @@ use rehearsal_sim::time::{LocalTime, Span};
 use super::bugs::Bug;
 use super::downing::{Reachability, Resolver};
 use super::heartbeats::Heartbeats;
+use super::leaving::Departures;
 use super::membership::{Entry, Membership, Status, decode};
 use super::{Event, Fx, Message, Timer};
 
@@ -18,6 +19,7 @@ pub(super) struct Cluster {
     pub(super) reachability: Reachability,
     /// Until then, a removed member may still be running the singleton.
     pub(super) margin_ends: LocalTime,
+    pub(super) departures: Departures,
     gossiper: Gossiper,
     resolver: Resolver,
     /// Whether each node is known to have the same table.
@@ -29,6 +31,7 @@ impl Cluster {
         let count = u32::try_from(membership.0.len()).expect("node IDs have 32 bits");
         let mut cluster = Cluster {
             seen: vec![false; membership.0.len()],
+            departures: Departures::new(membership.0.len()),
             membership,
             heartbeats: Heartbeats::default(),
             reachability: Reachability::default(),
@@ -60,40 +63,67 @@ impl Cluster {
         self.gossip(fx);
     }
 
-    /// The leader is not elected: it is the reachable member with the lowest address.
+    /// The candidates for leader, best first. It is not elected: it is the reachable member with the
+    /// lowest address.
+    pub(super) fn leaders(&self, me: NodeId) -> Vec<NodeId> {
+        let members = self.membership.through(Status::Exiting);
+        let mut reachable = Vec::from_iter(
+            members.filter(|(node, _)| *node == me || !self.reachability.is_unreachable(*node)),
+        );
+        reachable.sort_by_key(|(_, entry)| {
+            (entry.status == Status::Exiting, entry.status == Status::Joining)
+        });
+        reachable.into_iter().map(|(node, _)| node).collect()
+    }
+
     pub(super) fn is_leader(&self, me: NodeId) -> bool {
-        let members = self.membership.through(Status::Up);
-        let reachable =
-            members.filter(|(node, _)| *node == me || !self.reachability.is_unreachable(*node));
-        reachable
-            .min_by_key(|(_, entry)| entry.status != Status::Up)
-            .is_some_and(|(node, _)| node == me)
+        self.leaders(me).first() == Some(&me)
+    }
+
+    /// The member that should run the singleton, with its UID. A downed member counts until it is removed.
+    pub(super) fn oldest(&self) -> Option<(NodeId, u64)> {
+        let aged = self.membership.through(Status::Down).filter(|(node, entry)| {
+            entry.up_number > 0 && !self.departures.has_exited(*node, entry.uid)
+        });
+        aged.min_by_key(|(_, entry)| entry.up_number).map(|(node, entry)| (node, entry.uid))
     }
 
     fn has_converged(&self) -> bool {
-        let mut members = self.membership.through(Status::Up);
-        members.all(|(node, _)| self.seen[node.index()] && !self.reachability.is_unreachable(node))
+        self.membership.through(Status::Leaving).all(|(node, entry)| {
+            self.seen[node.index()] && !self.reachability.is_unreachable(node)
+                || self.departures.is_confirmed(node, entry.uid)
+        })
     }
 
     fn lead(&mut self, fx: &mut Fx<'_>) {
         let mut up_number =
             self.membership.0.iter().map(|entry| entry.up_number).max().unwrap_or(0);
+        let has_leaving = self.membership.0.iter().any(|entry| entry.status == Status::Leaving);
         for (node, entry) in self.membership.clone().through(Status::Down) {
+            let is_gone = self.reachability.is_unreachable(node)
+                || entry.status == Status::Exiting && self.departures.is_confirmed(node, entry.uid);
             if entry.status == Status::Joining {
                 up_number += 1;
                 self.merge(node, Entry { status: Status::Up, up_number, ..entry }, fx);
                 fx.count("members_joined", 1);
-            } else if entry.status == Status::Down && self.reachability.is_unreachable(node) {
+            } else if entry.status == Status::Leaving {
+                self.merge(node, Entry { status: Status::Exiting, ..entry }, fx);
+            } else if entry.status >= Status::Exiting && is_gone {
                 self.merge(node, Entry { status: Status::Removed, ..entry }, fx);
             }
         }
         self.publish(fx);
+        if has_leaving {
+            self.gossip_to_oldest(fx);
+        }
     }
 
     /// A new incarnation proves that the old one has stopped. It can join once that is removed.
     pub(super) fn admit(&mut self, node: NodeId, uid: u64, fx: &mut Fx<'_>) {
         let known = self.membership.get(node);
-        if uid > known.uid {
+        if uid > known.uid && known.status == Status::Exiting {
+            self.departures.confirm(node, known.uid);
+        } else if uid > known.uid {
             let entry = match known.status {
                 Status::Removed => Entry { uid, status: Status::Joining, up_number: 0 },
                 _ => Entry { status: Status::Down, ..known },
@@ -106,7 +136,7 @@ impl Cluster {
         }
     }
 
-    fn merge(&mut self, node: NodeId, entry: Entry, fx: &mut Fx<'_>) {
+    pub(super) fn merge(&mut self, node: NodeId, entry: Entry, fx: &mut Fx<'_>) {
         let (known, own) = (self.membership.get(node), self.membership.get(fx.me()));
         if entry <= known {
             return;
@@ -120,13 +150,15 @@ impl Cluster {
             let margin =
                 mutant!(fx, Bug::RemovalMarginSkipped, fx.config().removal_margin(), Span::ZERO);
             self.margin_ends = fx.now() + margin;
+            self.departures.removed(node, known, fx.now(), self.margin_ends);
             fx.arm(Timer::RemovalMargin, margin);
         }
     }
 
     /// Updates this member's gossip entry, and everything that is derived from all entries.
-    fn publish(&mut self, fx: &Fx<'_>) {
+    pub(super) fn publish(&mut self, fx: &Fx<'_>) {
         let table = &self.membership;
+        self.departures.observe(table);
         let own = table.encode(|node| self.heartbeats.is_unreachable(node, table.get(node).uid));
         if self.gossiper.get(fx.me()).is_none_or(|entry| *entry.value != *own) {
             self.gossiper.set(&own);
@@ -151,7 +183,7 @@ impl Cluster {
         self.resolver.observe(table, &self.reachability, fx.now());
     }
 
-    fn peers(&self, me: NodeId) -> Vec<NodeId> {
+    pub(super) fn peers(&self, me: NodeId) -> Vec<NodeId> {
         let others = self.membership.through(Status::Down).filter(|(node, _)| *node != me);
         let reachable =
             others.filter(|(node, entry)| !self.heartbeats.is_unreachable(*node, entry.uid));
@@ -186,6 +218,10 @@ impl Cluster {
         fx.send(to, Message::Gossip { from_uid, to_uid, body });
     }
 
+    pub(super) fn accepts_gossip(&self, from: NodeId, uid: u64) -> bool {
+        self.membership.contains(from, uid) && !self.heartbeats.is_unreachable(from, uid)
+    }
+
     pub(super) fn receive(
         &mut self,
         from: NodeId,
@@ -193,7 +229,7 @@ impl Cluster {
         body: gossiper::Message,
         fx: &mut Fx<'_>,
     ) {
-        if !self.membership.contains(from, uid) || self.heartbeats.is_unreachable(from, uid) {
+        if !self.accepts_gossip(from, uid) {
             return;
         }
         let (reply, advanced) = self.gossiper.receive(body);

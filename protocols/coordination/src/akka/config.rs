@@ -21,7 +21,8 @@ pub(crate) struct Config {
     /// How long membership and reachability must be unchanged before the resolver decides.
     #[schemars(extend("x-shortest" = "1ms"))]
     pub(super) stable_after: Span,
-    /// Whether the resolver downs all members if it cannot decide within 1.75 times `stable-after`.
+    /// Whether the resolver downs all members if it cannot decide in time: `stable-after`, plus
+    /// three quarters of it or at least 4s.
     pub(super) down_all_when_unstable: bool,
     /// How long a member is unreachable before "auto-down" downs it. Akka has no default.
     pub(super) auto_down_unreachable_after: Span,
@@ -29,8 +30,12 @@ pub(crate) struct Config {
     /// `stable-after` with the resolver, and otherwise to zero.
     #[serde(skip_serializing_if = "Option::is_none")]
     down_removal_margin: Option<Span>,
+    /// How long a member tries to leave the cluster and hand over the singleton after SIGTERM: the
+    /// timeout of the coordinated shutdown's phase `cluster-exiting`.
+    #[schemars(extend("x-shortest" = "1ms"))]
+    pub(super) cluster_exiting_timeout: Span,
     /// Interval of gossip. It also paces the leader's actions, the resolver, polls of the failure
-    /// detector, join attempts and the proxy's search for the singleton.
+    /// detector, join attempts, hand-over retries and the proxy's search for the singleton.
     #[schemars(extend("x-shortest" = "1ms"))]
     pub(super) gossip_interval: Span,
     /// Interval between heartbeats to each monitored member.
@@ -106,6 +111,7 @@ impl Default for Config {
             down_all_when_unstable: true,
             auto_down_unreachable_after: Span::secs(10),
             down_removal_margin: None,
+            cluster_exiting_timeout: Span::secs(10),
             gossip_interval: Span::secs(1),
             heartbeat_interval: Span::secs(1),
             threshold: 8.0,
@@ -127,6 +133,11 @@ impl Default for Config {
 impl Config {
     pub(super) fn has_resolver(&self) -> bool {
         matches!(self.downing, Downing::KeepMajority | Downing::DownAll)
+    }
+
+    /// How long members may be unreachable without a decision before the resolver downs everyone.
+    pub(super) fn unstable_after(&self) -> Span {
+        self.stable_after + Span(self.stable_after.0 / 4 * 3).max(Span::secs(4))
     }
 
     pub(super) fn removal_margin(&self) -> Span {
@@ -195,6 +206,7 @@ impl protocol::Config for Config {
     fn review(&self, _: Span) -> Vec<Remark> {
         let periods = [
             ("stable-after", self.stable_after),
+            ("cluster-exiting-timeout", self.cluster_exiting_timeout),
             ("gossip-interval", self.gossip_interval),
             ("heartbeat-interval", self.heartbeat_interval),
             ("min-std-deviation", self.min_std_deviation),
@@ -240,7 +252,7 @@ impl protocol::Config for Config {
     /// A failover, with time for the gossip between its stages.
     fn longest_wait(&self) -> Span {
         let decision = if self.has_resolver() {
-            self.stable_after * 2
+            self.unstable_after().max(self.stable_after * 2)
         } else {
             self.auto_down_unreachable_after
         };

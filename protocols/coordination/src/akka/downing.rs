@@ -2,7 +2,7 @@
 
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
-use rehearsal_sim::time::{LocalTime, Span};
+use rehearsal_sim::time::LocalTime;
 
 use super::Fx;
 use super::bugs::Bug;
@@ -63,8 +63,10 @@ impl Resolver {
             self.members.iter().find(|old| old.0 == node).and_then(|old| old.2).unwrap_or(now)
         };
         let members: Vec<_> = table
-            .through(Status::Up)
+            .through(Status::Leaving)
             .map(|(node, entry)| {
+                // A leaving member restarts the wait only when it becomes exiting.
+                let entry = Entry { status: entry.status.min(Status::Up), ..entry };
                 (node, entry, reachability.is_unreachable(node).then(|| since(node)))
             })
             .filter(|(_, entry, since)| entry.status == Status::Up || since.is_some())
@@ -85,10 +87,10 @@ impl Resolver {
     ) -> Vec<NodeId> {
         let Some(unstable_since) = self.unstable_since else { return Vec::new() };
         let (config, now) = (fx.config(), fx.now());
-        let everyone = || table.through(Status::Up).map(|(node, _)| node).collect();
+        let everyone = || table.through(Status::Leaving).map(|(node, _)| node).collect();
         let is_due = is_leader && now.since(self.stable_since) >= config.stable_after;
-        let is_unstable = config.down_all_when_unstable
-            && now.since(unstable_since) > Span(config.stable_after.0 / 4 * 7);
+        let is_unstable =
+            config.down_all_when_unstable && now.since(unstable_since) > config.unstable_after();
         match config.downing {
             Downing::AutoDown if is_leader => {
                 let is_overdue = |since| now.since(since) >= config.auto_down_unreachable_after;
@@ -120,14 +122,20 @@ fn keep_majority(
         let mut records = reachability.records.iter().filter(|(_, subject)| *subject == node);
         records.any(|(observer, _)| !(is_indirect(*observer) && is_indirect(node)))
     };
-    let members = || table.through(Status::Up).map(|(node, _)| node);
-    let up = || members().filter(|node| table.get(*node).status == Status::Up);
-    let here = up().filter(|node| !is_across(*node)).count();
-    let wins_tie = wins_any_tie || up().next().is_some_and(|lowest| !is_across(lowest));
-    let beats = |there| here > there || (here == there && wins_tie);
-    let is_majority = beats(up().count() - here);
-    // The other side may have moved its joining members up.
-    let is_in_doubt = is_majority && !beats(members().filter(|node| is_across(*node)).count());
+    let members = || table.through(Status::Leaving).map(|(node, _)| node);
+    let within = |statuses: &[Status]| {
+        Vec::from_iter(members().filter(|node| statuses.contains(&table.get(*node).status)))
+    };
+    let wins = |ours: &[NodeId], theirs: &[NodeId]| {
+        let here = ours.iter().filter(|node| !is_across(**node)).count();
+        let there = theirs.iter().filter(|node| is_across(**node)).count();
+        let wins_tie = wins_any_tie || ours.first().is_some_and(|lowest| !is_across(*lowest));
+        here > there || (here == there && wins_tie)
+    };
+    let counted = within(&[Status::Up, Status::Leaving]);
+    let is_majority = wins(&counted, &counted);
+    // The other side may have moved its joining members up, and this side's leaving ones out.
+    let is_in_doubt = is_majority && !wins(&within(&[Status::Up]), &Vec::from_iter(members()));
     members()
         .filter(|node| is_in_doubt || is_indirect(*node) || is_across(*node) == is_majority)
         .collect()
@@ -156,6 +164,14 @@ mod tests {
     #[test]
     fn both_ends_of_a_broken_link_are_downed() {
         assert_eq!(downed(3, 0, &[(0, 1), (1, 0)]), [0, 1]);
+    }
+
+    #[test]
+    fn a_leaving_member_that_could_change_the_majority_downs_everyone() {
+        let mut table = Membership::of(std::iter::repeat_n(0, 3));
+        table.0[2].status = Status::Leaving;
+        let reachability = Reachability::new(vec![(NodeId(1), NodeId(0))], 3);
+        assert_eq!(keep_majority(&table, &reachability, false).len(), 3);
     }
 
     #[test]

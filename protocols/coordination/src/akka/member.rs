@@ -1,16 +1,15 @@
 //! An actor system. It joins a cluster, runs the singleton while it is the oldest member, and exits
-//! when it is downed.
-
-use std::sync::Arc;
+//! when it is downed or has left.
 
 use rehearsal_sim::protocol::{Input, NodeId};
 use rehearsal_sim::time::Span;
 use rehearsal_sim::view::View;
 
-use super::actor::{Actor, dead_letters};
+use super::actor::dead_letters;
 use super::cluster::Cluster;
 use super::membership::{Membership, Status};
 use super::proxy::Proxy;
+use super::singleton::Manager;
 use super::{Akka, Fx, Message, Role, Timer};
 
 /// The most ticks for which a downed member spreads the decision before it exits.
@@ -22,9 +21,8 @@ pub(crate) struct Member {
     cluster: Option<Cluster>,
     bootstrap: Bootstrap,
     proxy: Proxy,
-    singleton: Option<Actor>,
+    singleton: Manager,
     ticks_while_down: u32,
-    name: Arc<str>,
 }
 
 /// The first node forms a new cluster if the same processes, on all nodes, are in no cluster in two
@@ -62,24 +60,25 @@ impl Member {
             is_founder.then(|| Cluster::new(Membership::of(std::iter::repeat_n(0, count)), fx));
         Member {
             status: if is_founder { Status::Up } else { Status::Joining },
-            proxy: Proxy::new(cluster.as_ref().and_then(|cluster| cluster.membership.oldest())),
+            proxy: Proxy::new(cluster.as_ref().and_then(Cluster::oldest)),
             cluster,
             bootstrap: Bootstrap { round: 0, uids: vec![None; count], previous: Vec::new() },
-            singleton: None,
+            singleton: Manager::new(fx),
             ticks_while_down: 0,
-            name: format!("n{}", fx.me().0 + 1).into(),
         }
     }
 
     pub(super) fn step(&mut self, input: Input<Akka>, fx: &mut Fx<'_>) {
         self.manage_singleton(fx);
-        if let Some(actor) = &mut self.singleton {
+        if let Some(actor) = &mut self.singleton.actor {
             actor.step(&input, fx);
         }
         match (input, &mut self.cluster) {
             (Input::Call { id, .. }, _) => self.proxy.ask(id, fx),
             (Input::Timer(Timer::AskTimeout(sequence)), _) => self.proxy.time_out(sequence, fx),
             (Input::Timer(Timer::Tick), _) => self.tick(fx),
+            (Input::Timer(Timer::HandOverRetry), _) => self.singleton.retry(),
+            (Input::Timer(Timer::ClusterExiting), _) => return self.exit(fx),
             (Input::Timer(Timer::GossipSpeedup), Some(cluster)) => cluster.gossip(fx),
             (Input::Timer(Timer::Heartbeat), cluster) => {
                 fx.arm(Timer::Heartbeat, fx.config().heartbeat_interval);
@@ -91,6 +90,26 @@ impl Member {
             _ => {}
         }
         self.manage_singleton(fx);
+        if self.status == Status::Exiting && self.singleton.actor.is_none() {
+            fx.count("members_left", 1);
+            self.exit(fx);
+        }
+    }
+
+    /// Starts the coordinated shutdown. A downed member is about to exit anyway.
+    pub(super) fn stop(&mut self, fx: &mut Fx<'_>) {
+        let Some(cluster) = &mut self.cluster else { return self.exit(fx) };
+        fx.arm(Timer::ClusterExiting, fx.config().cluster_exiting_timeout);
+        cluster.leave(fx);
+        self.manage_singleton(fx);
+    }
+
+    fn exit(&mut self, fx: &mut Fx<'_>) {
+        if let Some(cluster) = &self.cluster {
+            self.singleton.shut_down(cluster, fx);
+            cluster.confirm_exit(fx);
+        }
+        fx.exit("coordinated shutdown");
     }
 
     fn receive(&mut self, from: NodeId, body: Message, fx: &mut Fx<'_>) {
@@ -113,7 +132,17 @@ impl Member {
             (Message::Gossip { from_uid, to_uid, body }, Some(cluster)) if to_uid == uid => {
                 cluster.receive(from, from_uid, body, fx);
             }
-            (Message::Join { from_uid, .. }, Some(cluster)) if self.status == Status::Up => {
+            (Message::GossipEnvelope { from_uid, to_uid, membership }, Some(cluster))
+                if to_uid == uid =>
+            {
+                cluster.receive_table(from, from_uid, &membership, fx);
+            }
+            (Message::ExitingConfirmed { from_uid }, Some(cluster)) => {
+                cluster.departures.confirm(from, from_uid);
+            }
+            (Message::Join { from_uid, .. }, Some(cluster))
+                if matches!(self.status, Status::Up | Status::Leaving) =>
+            {
                 cluster.admit(from, from_uid, fx);
             }
             (Message::Join { from_uid, round }, None) if from == NodeId(0) => {
@@ -129,15 +158,27 @@ impl Member {
                     self.bootstrap.record(from, from_uid).map(|table| Cluster::new(table, fx));
                 fx.count("clusters_formed", self.cluster.is_some().into());
             }
-            (Message::Identify, _) if self.singleton.is_some() => {
+            (body, _) => self.receive_for_singleton(from, &body, fx),
+        }
+    }
+
+    fn receive_for_singleton(&mut self, from: NodeId, body: &Message, fx: &mut Fx<'_>) {
+        let uid = fx.incarnation();
+        match *body {
+            Message::HandOverToMe { from_uid, to_uid } if to_uid == uid => {
+                self.singleton.hand_over(Some((from, from_uid)));
+            }
+            Message::HandOverDone { to_uid } if to_uid == uid => self.singleton.granted(),
+            Message::Terminated { from_uid } => self.proxy.terminated((from, from_uid)),
+            Message::Identify if self.singleton.actor.is_some() => {
                 fx.send(from, Message::ActorIdentity { from_uid: uid });
             }
-            (Message::ActorIdentity { from_uid }, _) => self.proxy.identified((from, from_uid), fx),
-            (Message::Envelope { to_uid, envelope }, _) => match &mut self.singleton {
+            Message::ActorIdentity { from_uid } => self.proxy.identified((from, from_uid), fx),
+            Message::Envelope { to_uid, envelope } => match &mut self.singleton.actor {
                 Some(actor) if to_uid == uid => actor.enqueue(envelope, fx),
                 _ => dead_letters("no actor", 1, fx),
             },
-            (Message::Reply((to_uid, sequence)), _) if to_uid == uid => {
+            Message::Reply((to_uid, sequence)) if to_uid == uid => {
                 self.proxy.replied(sequence, fx);
             }
             _ => {}
@@ -164,6 +205,9 @@ impl Member {
             fx.count("members_downed", 1);
             return fx.exit("this member was downed");
         }
+        if self.status == Status::Exiting && cluster.oldest().is_none() {
+            self.singleton.hand_over(None);
+        }
         cluster.tick(fx);
         self.proxy.identify(fx);
         if cluster.is_leader(fx.me()) {
@@ -179,23 +223,18 @@ impl Member {
 
     fn manage_singleton(&mut self, fx: &mut Fx<'_>) {
         let Some(cluster) = &self.cluster else { return };
-        let (own, oldest) = (cluster.membership.get(fx.me()), cluster.membership.oldest());
+        let (own, oldest) = (cluster.membership.get(fx.me()), cluster.oldest());
         self.status = self.status.max(own.status);
-        self.proxy.follow(oldest);
-        if self.status != Status::Up || oldest != Some((fx.me(), own.uid)) {
-            if let Some(mut actor) = self.singleton.take() {
-                actor.stop(fx);
-            }
-        } else if self.singleton.is_none() && fx.now() >= cluster.margin_ends {
-            self.singleton = Some(Actor::new(self.name.clone(), fx));
-        }
+        self.proxy.follow(oldest, &cluster.departures, fx);
+        self.singleton.update(cluster, self.status, oldest == Some((fx.me(), own.uid)), fx);
     }
 
     pub(super) fn status(&self) -> &'static str {
         match self.status {
-            _ if self.singleton.is_some() => "singleton",
+            _ if self.singleton.actor.is_some() => "singleton",
             Status::Joining => "joining",
             Status::Up => "up",
+            Status::Leaving | Status::Exiting => "leaving",
             Status::Down | Status::Removed => "downed",
         }
     }
@@ -214,7 +253,7 @@ impl Member {
             view.field("members", Vec::from_iter(members).join(", "));
         }
         self.proxy.view(view);
-        if let Some(actor) = &self.singleton {
+        if let Some(actor) = &self.singleton.actor {
             actor.view(view);
         }
     }

@@ -6,9 +6,15 @@ use rehearsal_sim::protocol::NodeId;
 pub(super) enum Status {
     Joining,
     Up,
+    Leaving,
+    Exiting,
     Down,
     Removed,
 }
+
+/// The statuses, by their code in the gossip payload.
+const CODES: [Status; 6] =
+    [Status::Joining, Status::Up, Status::Down, Status::Removed, Status::Leaving, Status::Exiting];
 
 /// The latest incarnation at one address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -53,16 +59,11 @@ impl Membership {
         uid <= self.get(node).uid && !self.contains(node, uid)
     }
 
-    /// The member that should run the singleton, with its UID. A downed member counts until removed.
-    pub(super) fn oldest(&self) -> Option<(NodeId, u64)> {
-        let aged = self.through(Status::Down).filter(|(_, entry)| entry.up_number > 0);
-        aged.min_by_key(|(_, entry)| entry.up_number).map(|(node, entry)| (node, entry.uid))
-    }
-
     /// The gossip payload: the table, and which members the sender cannot reach.
     pub(super) fn encode(&self, is_unreachable: impl Fn(NodeId) -> bool) -> Vec<u64> {
         let words = |(node, entry): (NodeId, Entry)| {
-            [entry.uid, entry.status as u64, entry.up_number, is_unreachable(node).into()]
+            let code = CODES.iter().take_while(|status| **status != entry.status).count();
+            [entry.uid, code as u64, entry.up_number, is_unreachable(node).into()]
         };
         self.through(Status::Removed).flat_map(words).collect()
     }
@@ -71,8 +72,7 @@ impl Membership {
 /// The inverse of [`Membership::encode`].
 pub(super) fn decode(payload: &[u64]) -> impl Iterator<Item = (NodeId, Entry, bool)> {
     (0..).zip(payload.chunks(4)).map(|(node, words)| {
-        let status = [Status::Joining, Status::Up, Status::Down, Status::Removed]
-            [usize::try_from(words[1]).expect("an index")];
+        let status = CODES[usize::try_from(words[1]).expect("an index")];
         (NodeId(node), Entry { uid: words[0], status, up_number: words[2] }, words[3] == 1)
     })
 }

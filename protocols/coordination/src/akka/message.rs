@@ -56,6 +56,27 @@ pub(crate) enum Message {
     Reply((u64, u64)),
     Write(u64),
     Written(u64),
+    /// The sender's whole table. Unlike `Gossip`, it needs no reply, so the sender can exit.
+    GossipEnvelope {
+        from_uid: u64,
+        to_uid: u64,
+        membership: Membership,
+    },
+    /// The sender has finished its coordinated shutdown.
+    ExitingConfirmed {
+        from_uid: u64,
+    },
+    HandOverToMe {
+        from_uid: u64,
+        to_uid: u64,
+    },
+    HandOverDone {
+        to_uid: u64,
+    },
+    /// Notifies a proxy that the sender's singleton has stopped.
+    Terminated {
+        from_uid: u64,
+    },
 }
 kinds!(Message {
     Heartbeat,
@@ -71,11 +92,22 @@ kinds!(Message {
     Reply,
     Write,
     Written,
+    GossipEnvelope,
+    ExitingConfirmed,
+    HandOverToMe,
+    HandOverDone,
+    Terminated,
 });
 
 impl protocol::Message for Message {
     fn size(&self) -> u32 {
-        if let Message::Gossip { body, .. } = self { body.size() } else { 64 }
+        match self {
+            Message::Gossip { body, .. } => body.size(),
+            Message::GossipEnvelope { membership, .. } => {
+                u32::try_from(64 + 24 * membership.0.len()).unwrap_or(u32::MAX)
+            }
+            _ => 64,
+        }
     }
 }
 
@@ -89,6 +121,8 @@ pub(crate) enum Timer {
     Processed,
     WriteTimeout,
     Backoff,
+    HandOverRetry,
+    ClusterExiting,
 }
 kinds!(Timer {
     Heartbeat,
@@ -98,7 +132,9 @@ kinds!(Timer {
     AskTimeout,
     Processed,
     WriteTimeout,
-    Backoff
+    Backoff,
+    HandOverRetry,
+    ClusterExiting
 });
 
 #[derive(Debug)]

@@ -14,11 +14,13 @@ mod cluster;
 mod config;
 mod downing;
 mod heartbeats;
+mod leaving;
 mod member;
 mod membership;
 mod message;
 mod proxy;
 mod service;
+mod singleton;
 
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::authoring::Checks;
@@ -70,14 +72,22 @@ impl Protocol for Akka {
     const CHECKS: Option<fn(&mut Checks<Self>)> = Some(checks::register);
     const IS_CONNECTED: bool = true;
     const USES_CONNECTIONS: bool = true;
-    const RANKS: &'static [&'static str] = &["up", "joining", "singleton", "downed"];
-    const METRICS: &'static [&'static str] =
-        &["processed", "ask_timeouts", "mailbox_max", "actor_failures", "singleton_starts"];
+    const RANKS: &'static [&'static str] = &["up", "joining", "singleton", "downed", "leaving"];
+    const METRICS: &'static [&'static str] = &[
+        "processed",
+        "ask_timeouts",
+        "mailbox_max",
+        "actor_failures",
+        "singleton_starts",
+        "unsafe_hand_overs",
+    ];
     const PROBES: &'static [Probe] = &[
         Probe { name: "dead_letters", sentence: "a message is dropped as a dead letter" },
         Probe { name: "actor_restarts", sentence: "the supervisor restarts the actor" },
         Probe { name: "members_downed", sentence: "a downed member shuts down" },
         Probe { name: "members_joined", sentence: "the leader moves a joining member up" },
+        Probe { name: "members_left", sentence: "a stopped member leaves the cluster in time" },
+        Probe { name: "hand_overs", sentence: "an exiting member hands over the singleton" },
         Probe {
             name: "clusters_formed",
             sentence: "a new cluster forms after all members have stopped",
@@ -117,6 +127,10 @@ impl Protocol for Akka {
         }
     }
 
+    fn stop(&mut self, fx: &mut Fx<'_>) {
+        if let Self::Member(member) = self { member.stop(fx) } else { fx.exit("SIGTERM") }
+    }
+
     fn standing(&self) -> Standing {
         let Self::Member(member) = self else { return Standing::NONE };
         Standing { rank: member.status(), epoch: 0 }
@@ -154,5 +168,6 @@ impl Protocol for Akka {
     fn assess(_: &config::Config, run: &mut Assessment) {
         run.accepts_any_reply();
         run.warn_of("dead_letters", "dead letters");
+        run.warn_of("unsafe_hand_overs", "hand-overs in which Akka can briefly run two singletons");
     }
 }

@@ -9,6 +9,7 @@ use rehearsal_sim::service::Outcome;
 use rehearsal_sim::view::View;
 
 use super::actor::dead_letters;
+use super::leaving::Departures;
 use super::message::Envelope;
 use super::{Fx, Message, Timer};
 
@@ -28,9 +29,22 @@ impl Proxy {
         Proxy { target, is_identified: target.is_some(), ..Proxy::default() }
     }
 
-    pub(super) fn follow(&mut self, oldest: Option<(NodeId, u64)>) {
-        self.is_identified &= self.target == oldest;
-        self.target = oldest;
+    /// After an exit, the next singleton may already be running, so the search starts at once.
+    pub(super) fn follow(
+        &mut self,
+        oldest: Option<(NodeId, u64)>,
+        departures: &Departures,
+        fx: &mut Fx<'_>,
+    ) {
+        let previous = std::mem::replace(&mut self.target, oldest);
+        self.is_identified &= previous == oldest;
+        if previous.is_some_and(|(node, uid)| departures.has_exited(node, uid)) {
+            self.identify(fx);
+        }
+    }
+
+    pub(super) fn terminated(&mut self, host: (NodeId, u64)) {
+        self.is_identified &= self.target != Some(host);
     }
 
     pub(super) fn identify(&self, fx: &mut Fx<'_>) {
