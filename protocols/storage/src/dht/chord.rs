@@ -10,9 +10,6 @@ use super::rpc::{Body, Message, Task};
 use super::space::{Id, Space};
 use super::{Dht, Event, Fx, Routing};
 
-/// The next hops in a response. All but the first are fallbacks.
-const NEXT_HOPS: usize = 4;
-
 #[derive(Debug)]
 pub(super) struct Chord {
     space: Space,
@@ -85,6 +82,8 @@ impl Chord {
         }
     }
 
+    /// Returns every known node that precedes the target, so that a lookup can always fall back on
+    /// the next best one.
     pub(super) fn route(&self, target: Id) -> Body {
         let (space, own) = (&self.space, self.space.own_id());
         let precedes = |node: &NodeId| !target.is_in(own, space.id(*node));
@@ -95,13 +94,21 @@ impl Chord {
             owners.push(space.me);
         }
         Body::Nodes {
-            closer: space.closest(&mut known.filter(precedes), target, NEXT_HOPS),
+            closer: space.closest(&mut known.filter(precedes), target, usize::MAX),
             owners,
         }
     }
 
     pub(super) fn neighbours(&self) -> Body {
         Body::Neighbours { predecessor: self.predecessor, successors: self.successors.clone() }
+    }
+
+    pub(super) fn successors(&self) -> &[NodeId] {
+        &self.successors
+    }
+
+    pub(super) fn predecessor(&self) -> Option<NodeId> {
+        self.predecessor
     }
 
     fn is_closer_successor(&self, node: NodeId) -> bool {
@@ -193,6 +200,30 @@ impl Dht {
             }
         }
         self.consider_successor(from, fx);
+    }
+
+    /// Closes the gap that a departing neighbour leaves.
+    pub(super) fn neighbour_left(
+        &mut self,
+        peer: NodeId,
+        predecessor: Option<NodeId>,
+        mut successors: Vec<NodeId>,
+        fx: &mut Fx<'_>,
+    ) {
+        let Routing::Chord(chord) = &mut self.routing else { return };
+        let (was_predecessor, replicas) = (chord.predecessor == Some(peer), chord.replicas(fx));
+        chord.forget(peer);
+        if chord.successors.first() == Some(&peer) {
+            successors.retain(|node| chord.offset(*node) > chord.offset(peer));
+            if successors.is_empty() {
+                successors = chord.successors[1..].to_vec();
+            }
+            chord.set_successors(successors, fx);
+        }
+        if was_predecessor {
+            chord.predecessor = predecessor.filter(|node| *node != fx.me());
+        }
+        self.replicate(if was_predecessor { &[] } else { &replicas }, fx);
     }
 
     /// Copies the keys that this node owns to its replicas, except those that are `current`.

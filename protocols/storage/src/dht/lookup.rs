@@ -1,7 +1,7 @@
 //! Iterative lookups: query the closest known nodes until all of them have answered.
 //!
-//! Chord needs the answer of one node, the target's predecessor. Kademlia needs the `k` closest, and
-//! queries `alpha` at a time.
+//! Chord needs the answer of the target's closest living predecessor, and then contacts that node's
+//! successors until one answers. Kademlia needs the `k` closest, and queries `alpha` at a time.
 
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::mutant;
@@ -67,6 +67,8 @@ pub(super) struct Lookup {
     target: Id,
     /// Closest first.
     candidates: Vec<Candidate>,
+    /// The nodes that are responsible for the target, best first. Empty while routing.
+    owners: Vec<NodeId>,
 }
 
 impl Lookup {
@@ -103,6 +105,7 @@ impl Dht {
             has_empty_replica: false,
             target,
             candidates: Vec::new(),
+            owners: Vec::new(),
         };
         lookup.add(first, self.space.distance(first, target), None);
         let id = self.requests.next_id();
@@ -173,12 +176,45 @@ impl Dht {
             return;
         }
         let closest = lookup.with_status(Status::Answered).take(width);
-        let owners: Vec<_> = match self.space.algorithm {
+        lookup.owners = match self.space.algorithm {
             Algorithm::Chord => {
                 closest.flat_map(|predecessor| &predecessor.owners).copied().collect()
             }
             Algorithm::Kademlia => closest.map(|candidate| candidate.node).collect(),
         };
+        // Routing table repairs need no confirmation: a dead entry is dropped at its first use.
+        let is_repair = matches!(lookup.purpose, Purpose::Refresh(_) | Purpose::Merge);
+        if self.space.algorithm == Algorithm::Chord && !is_repair {
+            self.confirm(id, lookup, fx);
+        } else {
+            self.finish(id, lookup, fx);
+        }
+    }
+
+    fn confirm(&mut self, id: u64, lookup: Lookup, fx: &mut Fx<'_>) {
+        match lookup.owners.first() {
+            Some(&owner) if owner != fx.me() || !self.is_member => {
+                self.requests.send(owner, Body::Ping, Task::Confirm(id), fx);
+                self.lookups.insert(id, lookup);
+            }
+            _ => self.finish(id, lookup, fx),
+        }
+    }
+
+    pub(super) fn confirmed(&mut self, id: u64, is_alive: bool, fx: &mut Fx<'_>) {
+        let Some(mut lookup) = self.lookups.remove(&id) else { return };
+        if is_alive {
+            return self.finish(id, lookup, fx);
+        }
+        let skipped = lookup.owners.remove(0);
+        if let Purpose::Join = lookup.purpose {
+            fx.note(Event::Evicted(skipped));
+        }
+        self.confirm(id, lookup, fx);
+    }
+
+    fn finish(&mut self, id: u64, mut lookup: Lookup, fx: &mut Fx<'_>) {
+        let owners = std::mem::take(&mut lookup.owners);
         if let Purpose::Client { .. } = lookup.purpose {
             self.report(&lookup, owners.first().copied(), fx);
         }

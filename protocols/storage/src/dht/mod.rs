@@ -6,6 +6,7 @@ mod bugs;
 mod checks;
 mod chord;
 mod config;
+mod departure;
 mod kademlia;
 mod lookup;
 mod maintenance;
@@ -53,7 +54,7 @@ pub(crate) enum Event {
     /// The node reached no member and started its own overlay.
     Founded,
     TimedOut,
-    /// The node removed an unresponsive successor.
+    /// The node removed an unresponsive successor, or skipped it while joining.
     Evicted(NodeId),
     Successors {
         list: Vec<NodeId>,
@@ -71,6 +72,8 @@ pub(crate) enum Event {
         key: u64,
         after: Span,
     },
+    /// The node began a voluntary departure.
+    Leaving,
 }
 kinds!(Event {
     Joining,
@@ -83,7 +86,8 @@ kinds!(Event {
     Stored,
     Discarded,
     Written,
-    NotFound
+    NotFound,
+    Leaving
 });
 
 #[derive(Debug)]
@@ -97,6 +101,7 @@ pub(crate) struct Dht {
     space: Space,
     routing: Routing,
     is_member: bool,
+    is_leaving: bool,
     failed_joins: u32,
     refreshes: u32,
     requests: Requests,
@@ -119,7 +124,7 @@ impl Protocol for Dht {
         Bug = bugs::Bug;
         INVARIANTS = checks::ALL
     );
-    const RANKS: &'static [&'static str] = &["joining", "member"];
+    const RANKS: &'static [&'static str] = &["joining", "member", "leaving"];
     const METRICS: &'static [&'static str] = &[
         "lookups",
         "wrong_lookups",
@@ -172,6 +177,7 @@ impl Protocol for Dht {
                 Algorithm::Kademlia => Routing::Kademlia(Kademlia::new(space, fx.config().k)),
             },
             is_member: false,
+            is_leaving: false,
             failed_joins: 0,
             refreshes: 0,
             requests: Requests::new(fx.incarnation()),
@@ -186,6 +192,7 @@ impl Protocol for Dht {
 
     fn step(&mut self, input: Input<Self>, fx: &mut Fx<'_>) {
         match input {
+            _ if self.is_leaving => self.step_while_leaving(&input, fx),
             Input::Call { id, operation } => self.call(id, operation, fx),
             Input::Message { from, body: Message { id, body } } => {
                 self.observe(from, fx);
@@ -208,8 +215,24 @@ impl Protocol for Dht {
         }
     }
 
+    fn stop(&mut self, fx: &mut Fx<'_>) {
+        self.leave(fx);
+    }
+
+    /// Lookups reach a Chord node only once its predecessor has found it.
+    fn is_healthy(&self) -> bool {
+        let is_linked =
+            |chord: &Chord| chord.predecessor().is_some() || chord.successors().is_empty();
+        self.is_member && !matches!(&self.routing, Routing::Chord(chord) if !is_linked(chord))
+    }
+
     fn standing(&self) -> Standing {
-        Standing { rank: if self.is_member { "member" } else { "joining" }, epoch: 0 }
+        let rank = match (self.is_member, self.is_leaving) {
+            (true, _) => "member",
+            (_, true) => "leaving",
+            _ => "joining",
+        };
+        Standing { rank, epoch: 0 }
     }
 
     /// The replay draws the fields `position` and `lookup` as a ring with a path.
@@ -261,6 +284,10 @@ impl Dht {
                 self.notified(from, fx);
                 None
             }
+            (Body::Leave { predecessor, successors }, _) => {
+                self.neighbour_left(from, predecessor, successors, fx);
+                None
+            }
             _ => Some(Body::Done),
         }
     }
@@ -269,13 +296,14 @@ impl Dht {
     fn resume(&mut self, task: Task, peer: NodeId, response: Option<Body>, fx: &mut Fx<'_>) {
         match task {
             Task::Route(id) => self.routed(id, peer, response, fx),
+            Task::Confirm(id) => self.confirmed(id, response.is_some(), fx),
             Task::Access(id) => self.accessed(id, response.as_ref(), fx),
             Task::Stabilize => self.stabilized(peer, response, fx),
             Task::Join => {
                 self.stabilized(peer, response, fx);
                 self.retry_join(fx);
             }
-            Task::Background => {}
+            Task::HandOver(_) | Task::Background => {}
         }
     }
 

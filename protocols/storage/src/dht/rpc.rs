@@ -30,6 +30,11 @@ pub(super) enum Body {
     Done,
     Fetch(u64),
     Value(Option<u64>),
+    /// The sender departs, and these were its neighbours. There is no response.
+    Leave {
+        predecessor: Option<NodeId>,
+        successors: Vec<NodeId>,
+    },
 }
 kinds!(Body {
     FindNode,
@@ -41,7 +46,8 @@ kinds!(Body {
     Store,
     Done,
     Fetch,
-    Value
+    Value,
+    Leave
 });
 
 impl Body {
@@ -73,7 +79,9 @@ impl protocol::Message for Message {
     fn size(&self) -> u32 {
         let entries = match &self.body {
             Body::Nodes { closer, owners } => closer.len() + owners.len(),
-            Body::Neighbours { successors, .. } => successors.len(),
+            Body::Neighbours { successors, .. } | Body::Leave { successors, .. } => {
+                successors.len()
+            }
             Body::Store(items) => items.len(),
             _ => 0,
         };
@@ -86,10 +94,14 @@ impl protocol::Message for Message {
 pub(super) enum Task {
     /// A step of the lookup with this ID.
     Route(u64),
+    /// A check that the owner which the lookup with this ID found is alive.
+    Confirm(u64),
     /// A read or write at a node that the lookup with this ID found.
     Access(u64),
     Stabilize,
     Join,
+    /// The transfer of a departing node's keys to the successor at this index.
+    HandOver(usize),
     Background,
 }
 

@@ -45,13 +45,21 @@ impl Dht {
 
     /// Copies the selected keys to another node.
     pub(super) fn transfer(&mut self, to: NodeId, selects: &dyn Fn(Id) -> bool, fx: &mut Fx<'_>) {
+        let items = self.select(selects, fx);
+        if !items.is_empty() {
+            self.requests.send(to, Body::Store(items), Task::Background, fx);
+        }
+    }
+
+    /// Collects and counts the keys and values of a transfer.
+    pub(super) fn select(&self, selects: &dyn Fn(Id) -> bool, fx: &mut Fx<'_>) -> Vec<(u64, u64)> {
         let selected = self.store.iter().filter(|(key, _)| selects(Id::of_key(**key)));
         let items: Vec<_> = selected.map(|(key, item)| (*key, item.value)).collect();
         if !items.is_empty() {
             fx.count("keys_transferred", items.len() as u64);
             fx.sum_of(&self.lane, "Key transfer (keys)", items.len() as u64);
-            self.requests.send(to, Body::Store(items), Task::Background, fx);
         }
+        items
     }
 
     /// Stores each key at its current replicas, unless another holder has just done so.

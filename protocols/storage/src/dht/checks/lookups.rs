@@ -65,7 +65,7 @@ impl Lookups {
 impl Monitor<Event> for Lookups {
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
         match *note.event {
-            Event::Joining => self.remove(note.node),
+            Event::Joining | Event::Leaving => self.remove(note.node),
             Event::TimedOut => self.has_churned = true,
             Event::Joined(id) => {
                 self.ids[note.node.index()] = id.0;

@@ -1,6 +1,6 @@
 //! Checks Chord's successor lists.
 //!
-//! A node is stable if it has never rejoined or been evicted. If the first stable node in every list
+//! A node is stable if it has never left, rejoined or been evicted. If the first stable node in every list
 //! is the next stable node clockwise, there is one ordered ring and every member leads to it.
 
 use rehearsal_sim::invariant::{Breach, Cluster, Evidence, Monitor, Note};
@@ -78,7 +78,7 @@ impl Monitor<Event> for Ring {
                 self.nodes.insert(id.0, note.node);
             }
             Event::Founded => self.has_split = true,
-            Event::Joining => self.mark_unstable(note.node),
+            Event::Joining | Event::Leaving => self.mark_unstable(note.node),
             Event::Evicted(node) => self.mark_unstable(*node),
             Event::Successors { list, capacity }
                 if !self.has_split && self.longest_gap < (self.ids.len() - 1).min(*capacity) =>
