@@ -7,6 +7,7 @@ use rehearsal_sim::authoring::Rpc;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::{Input, NodeId};
 use rehearsal_sim::sorted::{SortedMap, SortedSet};
+use rehearsal_sim::time::Span;
 use rehearsal_sim::view::View;
 
 use super::bugs::Bug;
@@ -28,7 +29,7 @@ pub(crate) struct Broker {
     dead_letters: SortedSet<u64>,
     /// Every ID that was stored, so that a retried `Send` adds nothing.
     seen: SortedSet<u64>,
-    /// Consumers with an open long poll, oldest first.
+    /// Consumers with an open poll, oldest first.
     polls: VecDeque<NodeId>,
     lane: Arc<str>,
 }
@@ -98,10 +99,18 @@ impl Broker {
                 }
                 fx.send_synced(from, Rpc::Response(request, Message::Done));
             }
-            Input::Message { from, body: Rpc::OneWay(Message::Receive) }
-                if !self.polls.contains(&from) =>
-            {
-                self.polls.push_back(from);
+            Input::Message { from, body: Rpc::OneWay(Message::Receive(wait)) } => {
+                if wait == Span::ZERO && self.visible.is_empty() {
+                    return fx.send(from, Rpc::OneWay(Message::Empty));
+                }
+                if !self.polls.contains(&from) {
+                    self.polls.push_back(from);
+                }
+                fx.arm(Timer::Poll(from), wait);
+            }
+            Input::Timer(Timer::Poll(consumer)) => {
+                self.end_poll(consumer, fx);
+                return fx.send(consumer, Rpc::OneWay(Message::Empty));
             }
             Input::Timer(Timer::VisibilityTimeout(id)) if self.messages.contains_key(&id) => {
                 self.visible.insert(id);
@@ -114,7 +123,14 @@ impl Broker {
         fx.max_level_of(&self.lane, "Backlog (messages)", self.messages.len() as u64);
     }
 
-    /// Answers long polls. As in SQS, a message is dead-lettered when it would be delivered once too often.
+    pub(super) fn end_poll(&mut self, consumer: NodeId, fx: &mut Fx<'_>) {
+        if let Some(index) = self.polls.iter().position(|other| *other == consumer) {
+            self.polls.remove(index);
+            fx.disarm(Timer::Poll(consumer));
+        }
+    }
+
+    /// Answers polls. As in SQS, a message is dead-lettered when it would be delivered once too often.
     fn deliver(&mut self, fx: &mut Fx<'_>) {
         while let (Some(&consumer), Some(&id)) = (self.polls.front(), self.visible.first()) {
             let (item, receives) = self.messages[&id];
@@ -123,7 +139,7 @@ impl Broker {
                 fx.note_synced(Event::DeadLettered(id));
                 continue;
             }
-            self.polls.pop_front();
+            self.end_poll(consumer, fx);
             fx.count("redeliveries", u64::from(receives > 0));
             let record = Record::Received(id);
             mutant!(fx, Bug::ReceiveCountNotLogged, self.log(record, fx), self.apply(record));

@@ -1,5 +1,6 @@
 //! The `[message-queue]` table.
 
+use rehearsal_protocols_common::limits;
 use rehearsal_sim::protocol::{self, Remark};
 use rehearsal_sim::random::{Chance, Stream};
 use rehearsal_sim::time::{Span, SpanRange};
@@ -10,16 +11,21 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Config {
-    /// How long a delivered message is hidden from other consumers: `VisibilityTimeout`.
+    /// How long a delivered message is hidden from other consumers: `VisibilityTimeout`. SQS allows up
+    /// to 12h.
     #[schemars(extend("x-shortest" = "1ms"))]
     pub(super) visibility_timeout: Span,
     /// Deliveries before a message moves to the dead-letter queue: `maxReceiveCount`. With 0 there is
     /// no dead-letter queue, and a message is redelivered forever.
     #[schemars(range(max = 1000))]
     pub(super) max_receive_count: u32,
-    /// How long a consumer waits for a message before it polls again: `WaitTimeSeconds`.
+    /// How long a poll waits for a message before it returns empty: `WaitTimeSeconds`. Zero selects
+    /// short polling. SQS allows up to 20s.
     #[schemars(extend("x-shortest" = "1ms"))]
     pub(super) wait_time: Span,
+    /// A consumer's pause after an empty short poll. This belongs to the application, not to SQS.
+    #[schemars(extend("x-shortest" = "1ms"))]
+    pub(super) poll_interval: Span,
     /// The time that a consumer needs for one message.
     pub(super) processing_time: SpanRange,
     /// The fraction of messages whose processing always fails.
@@ -30,8 +36,9 @@ impl Default for Config {
     fn default() -> Config {
         Config {
             visibility_timeout: Span::secs(30),
-            max_receive_count: 10,
-            wait_time: Span::secs(1),
+            max_receive_count: 0,
+            wait_time: Span::ZERO,
+            poll_interval: Span::millis(10),
             processing_time: Span::millis(5).into(),
             poison: Chance::NEVER,
         }
@@ -40,15 +47,31 @@ impl Default for Config {
 
 impl protocol::Config for Config {
     fn review(&self, _: Span) -> Vec<Remark> {
-        let periods =
-            [("visibility_timeout", self.visibility_timeout), ("wait_time", self.wait_time)];
-        let error = |(key, _)| Remark {
-            is_error: true,
+        let warning = |key, message, help: &str| Remark {
+            is_error: false,
             key,
-            message: format!("`{key}` cannot be zero"),
-            help: "use at least \"1ms\"".to_owned(),
+            message,
+            help: help.to_owned(),
         };
-        periods.into_iter().filter(|(_, period)| *period == Span::ZERO).map(error).collect()
+        let mut remarks = Vec::from_iter(limits::interval("poll_interval", self.poll_interval));
+        for (key, value, limit) in [
+            ("visibility_timeout", self.visibility_timeout, Span::secs(12 * 3600)),
+            ("wait_time", self.wait_time, Span::secs(20)),
+        ] {
+            if value > limit {
+                let message = format!("SQS rejects a `{key}` above {limit}");
+                remarks.push(warning(key, message, "lower it; this run uses the value as written"));
+            }
+        }
+        if self.wait_time > Span::ZERO && self.poll_interval != Config::default().poll_interval {
+            let message = "`poll_interval` has no effect with long polling".to_owned();
+            remarks.push(warning(
+                "poll_interval",
+                message,
+                "remove it, or set `wait_time = \"0s\"`",
+            ));
+        }
+        remarks
     }
 
     fn review_beside(&self, common: &Config) -> Vec<Remark> {
@@ -63,6 +86,8 @@ impl protocol::Config for Config {
 
     fn vary(self, random: &mut Stream, _: Span) -> Config {
         let visibility_timeout = Span::millis(20 << random.below(7));
-        Config { visibility_timeout, max_receive_count: [1, 2, 3, 10][random.index(4)], ..self }
+        let max_receive_count = [1, 2, 3, 10][random.index(4)];
+        let wait_time = if random.index(4) == 0 { Span::ZERO } else { self.wait_time };
+        Config { visibility_timeout, max_receive_count, wait_time, ..self }
     }
 }

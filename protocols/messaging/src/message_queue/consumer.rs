@@ -6,39 +6,100 @@ use std::sync::Arc;
 use rehearsal_sim::authoring::{Received, Requests, Rpc};
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::{Input, NodeId};
+use rehearsal_sim::sorted::SortedSet;
+use rehearsal_sim::time::Span;
 use rehearsal_sim::view::View;
 
 use super::bugs::Bug;
 use super::{Event, Fx, Item, Message, MessageQueue, Role, Timer};
 
+/// How long after its wait time a poll is considered lost.
+const RESPONSE_TIMEOUT: Span = Span::secs(1);
+/// The pause after a poll has failed.
+const RETRY_DELAY: Span = Span::millis(100);
+
 #[derive(Debug)]
 pub(crate) struct Consumer {
     /// Messages with their brokers. The first is being processed.
     received: VecDeque<(NodeId, Item)>,
+    /// The brokers that have not answered a poll yet.
+    polls: SortedSet<NodeId>,
     deletes: Requests<Message, ()>,
+    pending_deletes: usize,
+    is_stopping: bool,
     lane: Arc<str>,
 }
 
 impl Consumer {
     pub(super) fn new(fx: &mut Fx<'_>) -> Consumer {
-        fx.all(Role::Broker).for_each(|broker| poll(broker, fx));
-        Consumer { received: VecDeque::new(), deletes: Requests::new(), lane: "consumers".into() }
+        let mut consumer = Consumer {
+            received: VecDeque::new(),
+            polls: SortedSet::new(),
+            deletes: Requests::new(),
+            pending_deletes: 0,
+            is_stopping: false,
+            lane: "consumers".into(),
+        };
+        fx.all(Role::Broker).for_each(|broker| consumer.poll(broker, fx));
+        consumer
     }
 
     pub(super) fn step(&mut self, input: Input<MessageQueue>, fx: &mut Fx<'_>) {
-        if let Input::Message { from, body: Rpc::OneWay(Message::Deliver(item)) } = input {
-            fx.disarm(Timer::Poll(from));
-            mutant!(fx, Bug::DeleteOnReceipt, (), self.delete(from, item, fx));
-            if self.received.is_empty() {
-                fx.arm(Timer::Processed, fx.config().processing_time);
-            }
-            return self.received.push_back((from, item));
-        }
         match self.deletes.receive(input, fx) {
-            Received::Other(Input::Timer(Timer::Poll(broker))) => poll(broker, fx),
+            Received::Quorum(..) => self.pending_deletes -= 1,
+            Received::Other(Input::Message { from, body: Rpc::OneWay(body) }) => {
+                let was_polling = self.polls.remove(&from);
+                match body {
+                    Message::Deliver(item) => self.receive(from, item, fx),
+                    _ if !was_polling => {}
+                    _ if fx.config().wait_time > Span::ZERO => self.poll(from, fx),
+                    _ => fx.arm(Timer::Poll(from), fx.config().poll_interval),
+                }
+            }
+            Received::Other(Input::Timer(Timer::Poll(broker))) => self.poll(broker, fx),
             Received::Other(Input::Timer(Timer::Processed)) => self.finish(fx),
+            Received::Other(Input::Refused { to, .. }) => self.disconnected(to, fx),
             _ => {}
         }
+        self.exit_if_drained(fx);
+    }
+
+    pub(super) fn disconnected(&mut self, broker: NodeId, fx: &mut Fx<'_>) {
+        if self.polls.remove(&broker) {
+            fx.arm(Timer::Poll(broker), RETRY_DELAY);
+        }
+    }
+
+    /// Starts no further poll. Abandoning an open one could hide a message until its visibility timeout.
+    pub(super) fn stop(&mut self, fx: &mut Fx<'_>) {
+        self.is_stopping = true;
+        self.exit_if_drained(fx);
+    }
+
+    fn exit_if_drained(&self, fx: &mut Fx<'_>) {
+        if self.is_stopping && self.polls.len() + self.received.len() + self.pending_deletes == 0 {
+            fx.exit("SIGTERM");
+        }
+    }
+
+    fn poll(&mut self, broker: NodeId, fx: &mut Fx<'_>) {
+        if self.is_stopping {
+            self.polls.remove(&broker);
+            return;
+        }
+        let wait = fx.config().wait_time;
+        self.polls.insert(broker);
+        fx.send(broker, Rpc::OneWay(Message::Receive(wait)));
+        fx.arm(Timer::Poll(broker), Span(wait.0.saturating_add(RESPONSE_TIMEOUT.0)));
+    }
+
+    fn receive(&mut self, broker: NodeId, item: Item, fx: &mut Fx<'_>) {
+        fx.disarm(Timer::Poll(broker));
+        mutant!(fx, Bug::DeleteOnReceipt, (), self.delete(broker, item, fx));
+        if self.received.is_empty() {
+            fx.arm(Timer::Processed, fx.config().processing_time);
+        }
+        self.received.push_back((broker, item));
     }
 
     fn finish(&mut self, fx: &mut Fx<'_>) {
@@ -52,7 +113,7 @@ impl Consumer {
             self.delete(broker, item, fx);
         }
         if self.received.iter().all(|(from, _)| *from != broker) {
-            poll(broker, fx);
+            self.poll(broker, fx);
         }
         if !self.received.is_empty() {
             fx.arm(Timer::Processed, fx.config().processing_time);
@@ -60,15 +121,11 @@ impl Consumer {
     }
 
     fn delete(&mut self, broker: NodeId, item: Item, fx: &mut Fx<'_>) {
+        self.pending_deletes += 1;
         self.deletes.send([broker], 1, Message::Delete(item.id), (), fx);
     }
 
     pub(super) fn view(&self, view: &mut View) {
         view.queue("received", self.received.len(), None);
     }
-}
-
-fn poll(broker: NodeId, fx: &mut Fx<'_>) {
-    fx.send(broker, Rpc::OneWay(Message::Receive));
-    fx.arm(Timer::Poll(broker), fx.config().wait_time);
 }

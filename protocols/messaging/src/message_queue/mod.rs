@@ -15,9 +15,11 @@ use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::authoring::{Checks, Received, Requests, Retry, Rpc, recover};
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::history::CallId;
-use rehearsal_sim::protocol::{self, Boot, Input, NodeId, Protocol, Reach, RoleInfo};
+use rehearsal_sim::protocol::{
+    self, Boot, ConnectionEvent, Input, NodeId, Protocol, Reach, RoleInfo,
+};
 use rehearsal_sim::sorted::SortedSet;
-use rehearsal_sim::time::LocalTime;
+use rehearsal_sim::time::{LocalTime, Span};
 use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 use rehearsal_sim::{declare, kinds, message};
@@ -54,19 +56,22 @@ pub(crate) struct Item {
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Message {
     Send(Item),
-    /// A long poll for one message.
-    Receive,
+    /// A poll for one message, with its wait time.
+    Receive(Span),
     Deliver(Item),
     /// The consumer's acknowledgement.
     Delete(u64),
     Done,
+    /// The response to a poll that found no message in its wait time.
+    Empty,
 }
-message!(Message { Send, Receive, Deliver, Delete, Done });
+message!(Message { Send, Receive, Deliver, Delete, Done, Empty });
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Timer {
     Retry(Retry),
     VisibilityTimeout(u64),
+    /// On a broker, this consumer's poll expires. On a consumer, the next poll of this broker is due.
     Poll(NodeId),
     Processed,
 }
@@ -115,6 +120,8 @@ impl Protocol for MessageQueue {
         Bug = bugs::Bug,
     );
     const CHECKS: Option<fn(&mut Checks<Self>)> = Some(checks::register);
+    const IS_CONNECTED: bool = true;
+    const USES_CONNECTIONS: bool = true;
     const METRICS: &'static [&'static str] = &[
         "sent",
         "accepted",
@@ -175,6 +182,19 @@ impl Protocol for MessageQueue {
                 _ => {}
             },
         }
+    }
+
+    fn connection(&mut self, peer: NodeId, event: ConnectionEvent, fx: &mut Fx<'_>) {
+        match self {
+            _ if event == ConnectionEvent::Established => {}
+            Self::Broker(broker) => broker.end_poll(peer, fx),
+            Self::Consumer(consumer) => consumer.disconnected(peer, fx),
+            Self::Producer(_) => {}
+        }
+    }
+
+    fn stop(&mut self, fx: &mut Fx<'_>) {
+        if let Self::Consumer(consumer) = self { consumer.stop(fx) } else { fx.exit("SIGTERM") }
     }
 
     fn view(&self, view: &mut View) {
