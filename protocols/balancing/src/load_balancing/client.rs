@@ -1,6 +1,7 @@
 //! A client: asks on behalf of applications, and again where it is told to.
 
 use rehearsal_sim::history::CallId;
+use rehearsal_sim::protocol::{ConnectionEvent, NodeId};
 use rehearsal_sim::service::Outcome;
 use rehearsal_sim::time::{Span, SpanRange};
 use rehearsal_sim::view::View;
@@ -39,6 +40,8 @@ struct Asked {
     retries: u32,
     /// How many copies may still be answered.
     copies: u32,
+    /// The balancers that have not answered the first copy and the hedged one.
+    awaited: [Option<NodeId>; 2],
 }
 
 impl Client {
@@ -85,6 +88,7 @@ impl Client {
             is_ambiguous: false,
             retries: 0,
             copies: 0,
+            awaited: [None; 2],
         };
         self.ask(asked, fx);
     }
@@ -112,13 +116,17 @@ impl Client {
             return self.end(ticket, Status::Unavailable, fx);
         };
         self.sent += 1;
+        asked.awaited[usize::from(asked.copies > 1)] = Some(balancer);
         fx.send(balancer, Message::Request { ticket, demand, key, size, class });
     }
 
-    pub(super) fn on_message(&mut self, message: Message, fx: &mut Fx<'_>) {
+    pub(super) fn on_message(&mut self, from: NodeId, message: Message, fx: &mut Fx<'_>) {
         let Message::Response { ticket, status } = message else { return };
         let Some(asked) = self.requests.get_mut(ticket) else { return };
         asked.copies -= 1;
+        if let Some(awaited) = asked.awaited.iter_mut().find(|node| **node == Some(from)) {
+            *awaited = None;
+        }
         asked.is_ambiguous |= status == Status::Unknown;
         if status == Status::Done || asked.copies == 0 {
             self.end(ticket, status, fx);
@@ -126,8 +134,30 @@ impl Client {
     }
 
     /// A balancer's host says that nobody is there.
-    pub(super) fn on_refusal(&mut self, ticket: u64, fx: &mut Fx<'_>) {
-        self.on_message(Message::Response { ticket, status: Status::Unavailable }, fx);
+    pub(super) fn on_refusal(&mut self, balancer: NodeId, ticket: u64, fx: &mut Fx<'_>) {
+        self.on_message(balancer, Message::Response { ticket, status: Status::Unavailable }, fx);
+    }
+
+    /// Fails the requests that were sent over a connection that has ended.
+    pub(super) fn on_connection(
+        &mut self,
+        balancer: NodeId,
+        event: ConnectionEvent,
+        fx: &mut Fx<'_>,
+    ) {
+        let status = match event {
+            // Each refused request is reported separately.
+            ConnectionEvent::Established | ConnectionEvent::Refused => return,
+            ConnectionEvent::ConnectTimeout => Status::Unavailable,
+            _ => Status::Unknown,
+        };
+        let copies = self
+            .requests
+            .iter()
+            .flat_map(|(ticket, asked)| asked.awaited.map(|node| (ticket, node)));
+        for (ticket, _) in Vec::from_iter(copies.filter(|(_, node)| *node == Some(balancer))) {
+            self.on_message(balancer, Message::Response { ticket, status }, fx);
+        }
     }
 
     /// A try has ended: with an answer, or without.
@@ -140,7 +170,8 @@ impl Client {
             let factor = 1 << asked.retries.min(16);
             let longer = |span: Span| Span(span.0.saturating_mul(factor));
             let SpanRange { lo, hi } = config.backoff;
-            let again = Asked { retries: asked.retries + 1, copies: 0, ..asked };
+            let again =
+                Asked { retries: asked.retries + 1, copies: 0, awaited: [None; 2], ..asked };
             let ticket = self.requests.insert(again);
             return fx.arm(Timer::Retry(ticket), SpanRange { lo: longer(lo), hi: longer(hi) });
         }

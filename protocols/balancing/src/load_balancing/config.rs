@@ -18,6 +18,10 @@ use super::profile::Profile;
 /// Settings for load balancers, backends and clients: the `[load-balancing]` table.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
+#[schemars(extend("x-unsupported" = {
+    "least_request": "is Envoy's name for the less loaded of two random choices: use \"power_of_d\"",
+    "autoscale": "is not modelled, and the number of backends is fixed: use a [matrix] over `cluster.backends` to compare sizes",
+}))]
 pub struct Config {
     /// Product to emulate. Selects the implementation of `round_robin`, `least_connections`,
     /// `hash_modulo` and `hash_ring`, and the defaults that differ between HAProxy and nginx.

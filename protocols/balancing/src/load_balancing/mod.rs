@@ -198,6 +198,7 @@ impl Protocol for LoadBalancing {
         let uses = Uses::default()
             .with(Feature::Keys)
             .with(Feature::RequestSize)
+            .resets_on_kill()
             .on(Feature::Leader, &[Role::Balancer]);
         Some(if config.deploy.is_some() { uses.with(Feature::Exit) } else { uses })
     }
@@ -236,12 +237,12 @@ impl Protocol for LoadBalancing {
             (LoadBalancing::Client(client), Input::Call { id, operation }) => {
                 client.on_call(id, operation, fx);
             }
-            (LoadBalancing::Client(client), Input::Message { body, .. }) => {
-                client.on_message(body, fx);
+            (LoadBalancing::Client(client), Input::Message { from, body }) => {
+                client.on_message(from, body, fx);
             }
             (LoadBalancing::Client(client), Input::Timer(timer)) => client.on_timer(timer, fx),
-            (LoadBalancing::Client(client), Input::Refused { quote, .. }) => {
-                client.on_refusal(quote, fx);
+            (LoadBalancing::Client(client), Input::Refused { to, quote, .. }) => {
+                client.on_refusal(to, quote, fx);
             }
             // Backends answer balancers that may be down; nobody else takes calls or writes to a disk.
             (LoadBalancing::Backend(_), Input::Refused { .. })
@@ -255,6 +256,8 @@ impl Protocol for LoadBalancing {
             && let Some(backend) = balancer.backends.place(peer)
         {
             balancer.on_connection(backend, event, fx);
+        } else if let LoadBalancing::Client(client) = self {
+            client.on_connection(peer, event, fx);
         }
     }
 

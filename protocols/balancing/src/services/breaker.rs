@@ -1,4 +1,4 @@
-//! A count-based circuit breaker.
+//! A count-based circuit breaker, as in Resilience4j 2.4.
 
 use std::collections::VecDeque;
 
@@ -22,8 +22,6 @@ enum State {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Breaker {
     state: State,
-    /// Counts state changes. The outcome of an attempt from an earlier state is ignored.
-    generation: u32,
     /// Whether each recent attempt failed.
     window: VecDeque<bool>,
     failures: u32,
@@ -42,38 +40,40 @@ impl Breaker {
         matches!(self.state, State::Closed | State::HalfOpen { permits: 1.. })
     }
 
-    /// Registers an attempt, and returns the generation to pass to [`Breaker::record`].
-    pub(super) fn acquire(&mut self) -> u32 {
+    /// Registers an attempt.
+    pub(super) fn acquire(&mut self) {
         if let State::HalfOpen { permits } = &mut self.state {
             *permits = permits.saturating_sub(1);
         }
-        self.generation
     }
 
-    /// Records an outcome. If that opens the breaker, returns the end of the open state.
+    /// Records an outcome in the current state, even if the attempt began in an earlier one. If that
+    /// opens the breaker, returns the end of the open state.
     pub(super) fn record(
         &mut self,
         config: &CircuitBreaker,
         now: LocalTime,
-        generation: u32,
         has_failed: bool,
     ) -> Option<LocalTime> {
         let size = match self.state {
-            _ if generation != self.generation => return None,
             State::Closed => config.sliding_window_size,
-            _ => config.permitted_number_of_calls_in_half_open_state,
+            State::HalfOpen { .. } => config.permitted_number_of_calls_in_half_open_state,
+            State::Open { .. } => return None,
         };
+        if self.window.len() == size as usize {
+            self.failures -= u32::from(self.window.pop_front() == Some(true));
+        }
         self.window.push_back(has_failed);
         self.failures += u32::from(has_failed);
-        if self.window.len() < size as usize {
+        let calls = self.window.len() as u32;
+        if calls < size.min(config.minimum_number_of_calls) {
             return None;
         }
-        if self.failures * 100 >= config.failure_rate_threshold * size {
+        if self.failures * 100 >= config.failure_rate_threshold * calls {
             let until = after(now, config.wait_duration_in_open_state);
             self.enter(State::Open { until });
             return Some(until);
         }
-        self.failures -= u32::from(self.window.pop_front() == Some(true));
         if !self.is_closed() {
             self.enter(State::Closed);
         }
@@ -81,7 +81,42 @@ impl Breaker {
     }
 
     fn enter(&mut self, state: State) {
-        *self =
-            Breaker { state, generation: self.generation.wrapping_add(1), ..Breaker::default() };
+        *self = Breaker { state, ..Breaker::default() };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The number of failures after which the breaker opens.
+    fn failures_to_open(breaker: &mut Breaker, config: &CircuitBreaker) -> Option<u32> {
+        (1..2000).find(|_| breaker.record(config, LocalTime(0), true).is_some())
+    }
+
+    #[test]
+    fn the_minimum_is_capped_by_the_window_and_by_the_trials() {
+        for (window, trials, closed, half_open) in [(20, 5, 20, 5), (1000, 500, 100, 100)] {
+            let config = CircuitBreaker {
+                sliding_window_size: window,
+                permitted_number_of_calls_in_half_open_state: trials,
+                ..CircuitBreaker::default()
+            };
+            let mut breaker = Breaker::default();
+            assert_eq!(failures_to_open(&mut breaker, &config), Some(closed));
+            assert_eq!(failures_to_open(&mut breaker, &config), None);
+            assert!(breaker.allows(&config, LocalTime(u64::MAX)));
+            assert_eq!(failures_to_open(&mut breaker, &config), Some(half_open));
+        }
+    }
+
+    #[test]
+    fn the_rate_covers_the_calls_so_far_and_then_the_window() {
+        let config = CircuitBreaker { sliding_window_size: 1000, ..CircuitBreaker::default() };
+        for (successes, failures) in [(200, 200), (3000, 500)] {
+            let mut breaker = Breaker::default();
+            assert!((0..successes).all(|_| breaker.record(&config, LocalTime(0), false).is_none()));
+            assert_eq!(failures_to_open(&mut breaker, &config), Some(failures));
+        }
     }
 }

@@ -64,7 +64,6 @@ struct Attempt {
     branch: u64,
     edge: usize,
     replica: u32,
-    generation: u32,
     sent: LocalTime,
     expires: LocalTime,
     mode: Mode,
@@ -249,9 +248,9 @@ impl Caller {
             (Kind::Write, Some(StoreKind::Optimistic)) => Mode::ReadVersion,
             _ => Mode::Plain,
         };
-        let (generation, expires) = (upstream.acquire(replica), after(now, timeout));
-        let attempt =
-            Attempt { branch: branch_id, edge, replica, generation, sent: now, expires, mode };
+        upstream.acquire(replica);
+        let expires = after(now, timeout);
+        let attempt = Attempt { branch: branch_id, edge, replica, sent: now, expires, mode };
         let id = self.attempts.insert(attempt);
         fx.arm(Timer::Timeout(id), timeout);
         self.transmit(id, &attempt, operation, fx);
@@ -285,7 +284,7 @@ impl Caller {
         let upstream = &mut self.upstreams[attempt.edge];
         upstream.release(attempt.replica, latency, fx);
         // A conflict comes from a healthy store.
-        upstream.record(config, attempt.generation, status == Status::Error, fx);
+        upstream.record(config, status == Status::Error, fx);
         if !matches!(status, Status::Ok(_)) {
             fx.count("failed_attempts", 1);
             fx.sum_of(&upstream.label, "edge_errors", 1);
@@ -356,11 +355,15 @@ impl Caller {
         self.completed.push_back(Completion { call, status, timing });
     }
 
+    /// The callees whose breakers are open or half-open.
+    pub(super) fn blocked_services(&self) -> impl Iterator<Item = usize> {
+        self.upstreams.iter().filter(|one| !one.breaker.is_closed()).map(|one| one.service)
+    }
+
     pub(super) fn view(&self, view: &mut View) {
         if !self.upstreams.is_empty() {
             view.field("attempts in flight", self.attempts.count());
-            let open = self.upstreams.iter().filter(|one| !one.breaker.is_closed());
-            view.field("open breakers", open.count());
+            view.field("open breakers", self.blocked_services().count());
         }
     }
 }

@@ -45,6 +45,7 @@ use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 
 use bugs::Bug;
+use caller::Caller;
 use client::Client;
 use config::Config;
 use message::{Event, Message, Timer};
@@ -137,6 +138,7 @@ impl Protocol for Services {
         let uses = Uses::default()
             .with(Feature::Keys)
             .with(Feature::RequestSize)
+            .resets_on_kill()
             .hint(Feature::Disk, "only a service with `store` in `[services.graph]` has a disk");
         Some(if config.graph.has_store { uses.on(Feature::Disk, &[Role::Replica]) } else { uses })
     }
@@ -178,12 +180,24 @@ impl Protocol for Services {
     }
 
     /// There are no health checks, so any replica that is down can block the keys routed to it.
+    /// A breaker that a configured `error_rate` has opened also explains a stall.
     fn missing_quorum(reach: &Reach<'_, Services>) -> Option<String> {
         let graph = &reach.config.graph;
-        graph.names.iter().enumerate().find_map(|(service, name)| {
+        let down = graph.names.iter().enumerate().find_map(|(service, name)| {
             let down = graph.nodes(service).filter(|node| !(reach.up)(*node)).count();
             let replicas = graph.services[service].replicas;
             (down > 0).then(|| format!("{name} has {down} of {replicas} replicas down"))
+        });
+        down.or_else(|| {
+            let nodes =
+                (0..reach.roles.len() as u32).filter_map(|node| (reach.state)(NodeId(node)));
+            let mut blocked = nodes.flat_map(|node| node.caller().blocked_services());
+            let service =
+                blocked.find(|service| graph.services[*service].error_rate != Chance::NEVER)?;
+            Some(format!(
+                "the `error_rate` of {} has opened a circuit breaker",
+                graph.names[service]
+            ))
         })
     }
 
@@ -198,6 +212,13 @@ impl Protocol for Services {
 }
 
 impl Services {
+    fn caller(&self) -> &Caller {
+        match &self.0 {
+            Node::Replica(replica) => &replica.caller,
+            Node::Client(client) => &client.caller,
+        }
+    }
+
     fn settle(&mut self, fx: &mut Fx<'_>) {
         match &mut self.0 {
             Node::Replica(replica) => replica.settle(fx),

@@ -144,10 +144,10 @@ impl Upstream {
         self.loads.has_room(replica as usize)
     }
 
-    /// Registers an attempt, and returns the breaker's generation.
-    pub(super) fn acquire(&mut self, replica: u32) -> u32 {
+    /// Registers an attempt.
+    pub(super) fn acquire(&mut self, replica: u32) {
         self.change_load(replica as usize, 1);
-        self.breaker.acquire()
+        self.breaker.acquire();
     }
 
     pub(super) fn release(&mut self, replica: u32, latency: Span, fx: &Fx<'_>) {
@@ -155,18 +155,12 @@ impl Upstream {
         self.picker.policy().answered(replica as usize, latency, fx.now());
     }
 
-    pub(super) fn record(
-        &mut self,
-        config: &Edge,
-        generation: u32,
-        has_failed: bool,
-        fx: &mut Fx<'_>,
-    ) {
+    pub(super) fn record(&mut self, config: &Edge, has_failed: bool, fx: &mut Fx<'_>) {
         if let Some(throttling) = &config.throttling {
             self.throttle.record(throttling, fx.now(), !has_failed);
         }
         if let Some(breaker) = &config.circuit_breaker
-            && let Some(until) = self.breaker.record(breaker, fx.now(), generation, has_failed)
+            && let Some(until) = self.breaker.record(breaker, fx.now(), has_failed)
         {
             fx.count("breaker_opens", 1);
             fx.note(Event::BreakerOpened { edge: self.edge, until });

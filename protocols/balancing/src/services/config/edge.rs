@@ -206,10 +206,13 @@ pub(crate) struct CircuitBreaker {
     /// Percentage of failed attempts at which the breaker opens. Default 50.
     #[schemars(range(min = 1, max = 100))]
     pub(crate) failure_rate_threshold: u32,
-    /// Number of recent attempts that the rate covers. The breaker stays closed until it has seen
-    /// this many. Default 100.
+    /// Number of recent attempts that the rate covers. Default 100.
     #[schemars(range(min = 1, max = 100_000))]
     pub(crate) sliding_window_size: u32,
+    /// Outcomes that a closed or half-open breaker needs before it evaluates the rate. It never needs
+    /// more than its window or its trial attempts. Default 100.
+    #[schemars(range(min = 1))]
+    pub(crate) minimum_number_of_calls: u32,
     /// Time until an open breaker becomes half-open. Default 60s.
     pub(crate) wait_duration_in_open_state: Span,
     /// Number of trial attempts, whose failure rate closes or reopens the breaker. Default 10.
@@ -222,6 +225,7 @@ impl Default for CircuitBreaker {
         CircuitBreaker {
             failure_rate_threshold: 50,
             sliding_window_size: 100,
+            minimum_number_of_calls: 100,
             wait_duration_in_open_state: Span::secs(60),
             permitted_number_of_calls_in_half_open_state: 10,
         }

@@ -23,6 +23,13 @@ use crate::load_balancing;
 /// A call graph of replicated services: the `[services]` table.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
+#[schemars(extend("x-unsupported" = {
+    "max_connections": "needs a connection pool, which is not modelled: use the callee's `concurrency`, which queues \
+                        excess calls as a pool does, and not `max_requests`, which rejects them",
+    "least_request": "is Envoy's name for the less loaded of two random choices: use \"power_of_d\"",
+    "autoscale": "is not modelled, and the number of replicas is fixed: use a [matrix] over `replicas` to compare sizes",
+    "warm": "is not modelled, and a cache always starts empty: use `workload.pattern.ramp` to fill it before the full load",
+}))]
 pub struct Config {
     /// The call that a client makes for each operation of the workload.
     pub(super) client: Edge,

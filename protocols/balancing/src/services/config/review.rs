@@ -135,6 +135,7 @@ impl Review<'_> {
             for (key, value) in [
                 ("circuit_breaker.failure_rate_threshold", breaker.failure_rate_threshold),
                 ("circuit_breaker.sliding_window_size", breaker.sliding_window_size),
+                ("circuit_breaker.minimum_number_of_calls", breaker.minimum_number_of_calls),
                 ("circuit_breaker.permitted_number_of_calls_in_half_open_state", trials),
             ] {
                 self.positive(key, Some(value));
