@@ -10,6 +10,7 @@ mod pipeline;
 mod recordings;
 mod samples;
 mod settings;
+mod small_systems;
 mod zookeeper;
 
 use rehearsal::protocols::catalog::CATALOG;
