@@ -4,8 +4,10 @@ use super::{load, traced};
 
 #[test]
 fn a_killed_cassandra_cluster_keeps_its_commit_log() {
-    let scenario =
-        "protocol = 'cassandra'\nduration = '10s'\nworkload = { rate = '50/s', keys = 20 }";
+    let scenario = "protocol = 'cassandra'\nduration = '18s'\nworkload = { rate = '50/s', keys = 20, \
+                    pattern.steps = [{ at = '3.8s', times = 0 }, { at = '5s', times = 1 }] }\n\
+                    cassandra.skip_wait_for_gossip_to_settle = true\n\
+                    cassandra.read_consistency = 'ALL'";
     for (kind, is_lost) in [("crash", true), ("kill", false), ("stop", false)] {
         let fault =
             format!("fault = [{{ at = '4s', {kind} = 'servers', restart_after = '500ms' }}]");

@@ -7,6 +7,8 @@ use super::{Fx, Message, Role, Server, Timer, driver, servers};
 
 /// `Gossiper.waitToSettle` sleeps for 5 s, and then polls three times at intervals of 1 s.
 const GOSSIP_SETTLE_TIME: Span = Span::secs(8);
+/// Netty waits this long when it shuts down the threads of the internode port.
+const QUIET_PERIOD: Span = Span::secs(2);
 const POLL_INTERVAL: Span = Span::millis(100);
 
 /// In the order in which a process passes through them. It is a replica until `Flushing`.
@@ -86,11 +88,14 @@ impl Server {
                 self.membership.announce_shutdown(fx);
                 fx.arm(Timer::Lifecycle, Span::millis(config.shutdown_announce_in_ms.into()));
             }
-            Mode::Announced | Mode::Flushing if self.requests.len() + self.stage.len() > 0 => {
+            Mode::Announced => {
                 self.mode = Mode::Flushing;
+                fx.arm(Timer::Lifecycle, QUIET_PERIOD);
+            }
+            Mode::Flushing if self.requests.len() + self.stage.len() > 0 => {
                 fx.arm(Timer::Lifecycle, POLL_INTERVAL);
             }
-            Mode::Announced | Mode::Flushing => {
+            Mode::Flushing => {
                 self.mode = Mode::Flushed;
                 self.hints.flush(fx);
                 self.rewrite_log(fx);

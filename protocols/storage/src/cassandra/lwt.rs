@@ -16,7 +16,7 @@ use super::consistency::Level;
 use super::links::Expiry;
 use super::request::{Phase, Request, Status};
 use super::row::{Cell, Row};
-use super::service::{Key, Reply, Tables};
+use super::service::{Key, Reply, Table, Tables};
 use super::storage::Record;
 use super::{Bug, Event, Fx, Message, Server, Timer};
 
@@ -35,7 +35,7 @@ pub(super) struct Transaction {
     /// The latest among the promises.
     accepted: Proposal,
     committed: Proposal,
-    /// The cell that the proposal replaces.
+    /// The last update that Paxos has decided, or the one that is being completed.
     base: Cell,
     pub(super) proposal: Cell,
     pub(super) is_replay: bool,
@@ -43,6 +43,15 @@ pub(super) struct Transaction {
 
 fn ballot_of(proposal: Proposal) -> Ballot {
     proposal.map_or(Ballot::ZERO, |(ballot, _)| ballot)
+}
+
+/// Whether a planted bug returns this reply without a proposal.
+fn is_round_skipped(reply: Reply, fx: &Fx<'_>) -> bool {
+    match reply {
+        Reply::Applied => false,
+        Reply::NotApplied => mutant!(fx, Bug::FailedCasSkipsPropose, false, true),
+        _ => mutant!(fx, Bug::SerialReadSkipsPropose, false, true),
+    }
 }
 
 impl Transaction {
@@ -126,11 +135,14 @@ impl Server {
             }
             _ if missing > 0 => self.back_off(request, fx),
             Phase::Prepare => self.on_promised(request, fx),
-            _ if proposal == NO_UPDATE => self.finish_without_update(request, level, fx),
             _ => {
                 // Transactions in different datacenters need not agree at `LOCAL_SERIAL`.
                 if !level.is_local() || fx.config().datacenters == 1 {
+                    let proposal = if proposal == NO_UPDATE { base } else { proposal };
                     fx.note(Event::Chosen { key: request.operation.key, ballot, base, proposal });
+                }
+                if proposal == NO_UPDATE {
+                    return self.finish_without_update(request, level, fx);
                 }
                 request.row = Row::One(proposal);
                 let is_read = request.operation.is_read();
@@ -149,8 +161,14 @@ impl Server {
         {
             fx.count("unfinished_proposal", 1);
             (transaction.base, transaction.proposal, transaction.is_replay) = (cell, cell, true);
+            let (_, reply) = Tables::apply(&cell.value, &request.operation);
+            if is_round_skipped(reply, fx) {
+                (request.reply, request.row) = (reply, Row::One(cell));
+                return request.succeed(&mut self.port, fx);
+            }
             return self.start_phase(request, Phase::Propose, level, fx);
         }
+        transaction.base = committed.map_or(NO_UPDATE, |(_, cell)| cell);
         transaction.proposal = NO_UPDATE;
         if self.spread_commit(&request, committed, fx) {
             // Without any latency, a commit that is always lost would stop the clock.
@@ -159,9 +177,7 @@ impl Server {
             } else {
                 self.prepare(request, fx)
             }
-        } else if !request.operation.is_read()
-            || mutant!(fx, Bug::SerialReadSkipsPropose, false, true)
-        {
+        } else if !request.operation.is_read() || is_round_skipped(Reply::Value(0), fx) {
             self.start_phase(request, Phase::Read, level, fx);
         } else {
             self.start_phase(request, Phase::Propose, level, fx);
@@ -191,13 +207,13 @@ impl Server {
 
     pub(super) fn propose_update(&mut self, mut request: Box<Request>, fx: &mut Fx<'_>) {
         let Some(transaction) = &mut request.transaction else { return };
-        transaction.base = request.row.get(0).copied().unwrap_or_default();
-        let (value, reply) = Tables::apply(&transaction.base.value, &request.operation);
+        let current = request.row.value(Table::Registers);
+        let (value, reply) = Tables::apply(&current, &request.operation);
         (request.reply, request.may_take_effect) = (reply, reply == Reply::Applied);
         let level = transaction.level;
         if request.may_take_effect {
             transaction.proposal = Cell { column: 0, timestamp: transaction.ballot.round, value };
-        } else if mutant!(fx, Bug::FailedCasSkipsPropose, false, true) {
+        } else if is_round_skipped(reply, fx) {
             return request.succeed(&mut self.port, fx);
         }
         self.start_phase(request, Phase::Propose, level, fx);

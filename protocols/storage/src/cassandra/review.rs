@@ -65,7 +65,7 @@ impl Config {
             .for_each(|key| warn(key, "set `hinted_handoff_enabled = true`"));
         }
         if self.load_balancing == LoadBalancing::Pinned {
-            differing!(self, default, slow_replica_avoidance, default_idempotence)
+            differing!(self, default, slow_replica_avoidance, retry_policy, default_idempotence)
                 .for_each(|key| warn(key, "a pinned client has no other coordinator"));
         } else if self.retry_policy == RetryPolicy::Fallthrough && self.default_idempotence {
             warn("default_idempotence", "set `retry_policy = \"default\"`");

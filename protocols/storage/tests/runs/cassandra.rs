@@ -7,9 +7,9 @@ use rehearsal_sim::record::{Head, Judgement};
 /// Runs 100 writes through n1 on four servers.
 fn run(tables: &str) -> Result<Head, String> {
     let text = format!(
-        "protocol = 'cassandra'\nduration = '10s'\ncluster = {{ servers = 4, clients = 1 }}\n\
+        "protocol = 'cassandra'\nduration = '32s'\ncluster = {{ servers = 4, clients = 1 }}\n\
          workload = {{ rate = '20/s', arrivals = 'constant', stop = '5.01s', mix.put = 1 }}\n\
-         [cassandra]\n{tables}"
+         [cassandra]\nload_balancing = 'pinned'\n{tables}"
     );
     let head = run_text(ALL, &text)?;
     assert_eq!(head.violations, []);
@@ -24,6 +24,11 @@ fn invalid_settings_name_their_cause() {
         ("write_consistency = 0", "1 to 1000"),
         ("write_consistency = 4", "needs 4 replicas, but a key has 3"),
         ("datacenters = 2", "needs 6 servers with tokens, but the cluster has 4"),
+        ("speculative_retry = '100p'", "a percentile below 100"),
+        ("hinted_handoff_throttle = '1kB'", "KiB, MiB or GiB"),
+        ("hinted_handoff_throttle = '1KiB'\nhinted_handoff_throttle_in_kb = 1", "the old name"),
+        ("serial_consistency = 'QUORUM'", "SERIAL or LOCAL_SERIAL"),
+        ("reconnection_max_delay = '1ms'", "shorter than `reconnection_base_delay`"),
         ("racks = 0", "must be at least 1"),
         ("gossip_interval = '0s'", "cannot be zero"),
         ("replace_after = '1s'", "needs a server without tokens"),
@@ -40,7 +45,7 @@ fn only_level_any_succeeds_without_replicas() {
     for (level, successes) in [("ANY", 100), ("ONE", 0)] {
         let head = run(&format!(
             "coordinator_only_nodes = 1\nwrite_consistency = '{level}'\n\
-             [[fault]]\nat = '0s'\nfor = '8s'\nisolate = 'n1'"
+             [[fault]]\nat = '0s'\nfor = '8s'\npartition = [['n1'], ['n2', 'n3', 'n4']]"
         ));
         let head = head.unwrap();
         assert_eq!((head.operations.ok, head.metrics["hints_delivered"]), (successes, 300));
@@ -75,7 +80,7 @@ fn staleness_is_inconclusive_without_reads() {
 fn a_periodic_commit_log_qualifies_a_pass() {
     let headline = |sync: &str| {
         let text = format!(
-            "protocol = 'cassandra'\nduration = '9s'\nworkload = {{ rate = '100/s', keys = 50 }}\n\
+            "protocol = 'cassandra'\nduration = '18s'\nworkload = {{ rate = '100/s', keys = 50 }}\n\
              fault = [{{ at = '5s', crash = 'servers', restart_after = '1s' }}]\n\
              [cassandra]\nread_consistency = 'QUORUM'\nwrite_consistency = 'QUORUM'\n\
              commitlog_sync = '{sync}'"

@@ -1,6 +1,7 @@
 //! Runs each protocol in the engine: without faults, with faults, and with its planted bugs.
 
 mod cassandra;
+mod cassandra_faults;
 mod counter;
 mod disaster_recovery;
 mod family;

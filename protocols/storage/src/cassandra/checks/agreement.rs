@@ -11,24 +11,20 @@ pub(super) struct Agreement {
     chains: KeyMap<Vec<(Ballot, Cell, Cell, EventRef)>>,
     /// Whether a server may have lost promises from a periodic commit log.
     is_excused: bool,
-    /// The keys whose deletions can be undone, because a tombstone has expired.
-    purged: KeyMap<bool>,
     cited: Vec<EventRef>,
 }
 
 impl Monitor<Event> for Agreement {
     fn kinds(&self) -> &'static [&'static str] {
-        &["Chosen", "Purged", "StaleReadsAllowed"]
+        &["Chosen", "StaleReadsAllowed"]
     }
 
     fn read(&mut self, note: &Note<'_, Event>) -> Result<(), Breach> {
-        match *note.event {
-            Event::Purged { key, .. } => *self.purged.entry(key) = true,
-            Event::StaleReadsAllowed { may_have_lost_writes: true, .. } => self.is_excused = true,
-            _ => {}
+        if let Event::StaleReadsAllowed { may_have_lost_writes, .. } = *note.event {
+            self.is_excused |= may_have_lost_writes;
         }
         let Event::Chosen { key, ballot, base, proposal } = *note.event else { return Ok(()) };
-        if self.is_excused || *self.purged.entry(key) {
+        if self.is_excused {
             return Ok(());
         }
         let chain = self.chains.entry(key);
