@@ -23,6 +23,8 @@ enum Phase {
     Fencing,
     Recovering,
     Active,
+    /// Ends its log segment in order to become a standby.
+    Closing,
 }
 
 #[derive(Debug)]
@@ -60,6 +62,10 @@ impl EditLog {
         self.phase == Phase::Active
     }
 
+    fn is_writer(&self) -> bool {
+        matches!(self.phase, Phase::Active | Phase::Closing)
+    }
+
     pub(super) fn is_taking_over(&self) -> bool {
         matches!(self.phase, Phase::Fencing | Phase::Recovering)
     }
@@ -70,8 +76,16 @@ impl EditLog {
         self.retry(fx);
     }
 
+    /// An active NameNode needs one more commit for this, so a deposed one exits instead.
     pub(super) fn stand_by(&mut self, fx: &mut Fx<'_>) {
-        self.enter(Phase::Standby, fx);
+        if self.is_writer() {
+            if std::mem::replace(&mut self.phase, Phase::Closing) == Phase::Active {
+                self.append(Edit::EndSegment);
+            }
+            self.flush(fx);
+        } else {
+            self.enter(Phase::Standby, fx);
+        }
     }
 
     fn enter(&mut self, phase: Phase, fx: &mut Fx<'_>) {
@@ -107,10 +121,10 @@ impl EditLog {
                     journal.is_busy &= !journal.is_out_of_sync && journal.refusals == 0;
                     (journal.agrees, journal.is_out_of_sync, journal.refusals) = (false, false, 0);
                 }
-                self.append(Edit::RollLog);
+                self.append(Edit::EndSegment);
                 self.flush(fx);
             }
-            Input::Refused { to, quote, .. } if self.is_active() && quote == self.epoch => {
+            Input::Refused { to, quote, .. } if self.is_writer() && quote == self.epoch => {
                 let Some(journal) = self.journals.iter_mut().find(|j| j.node == to) else { return };
                 // A write to an open connection fails at once. Only a new one is retried.
                 let is_recent = |at| fx.now().since(at) <= millis(fx.config().max_idle_ms);
@@ -134,7 +148,7 @@ impl EditLog {
     fn retry(&mut self, fx: &mut Fx<'_>) {
         let mut wait = millis(fx.config().connect_retry_ms);
         match (self.phase, self.waiting_since) {
-            (Phase::Standby, _) | (Phase::Active, None) => return,
+            (Phase::Standby, _) | (Phase::Active | Phase::Closing, None) => return,
             (Phase::Fencing, _) => {
                 for journal in self.journals.iter().filter(|journal| !journal.agrees) {
                     let (epoch, incarnation) = (self.epoch, fx.incarnation());
@@ -142,7 +156,7 @@ impl EditLog {
                 }
             }
             (Phase::Recovering, _) => self.replicate(true, fx),
-            (Phase::Active, Some(since)) => {
+            (Phase::Active | Phase::Closing, Some(since)) => {
                 let deadline = since + millis(fx.config().journal_timeout_ms);
                 if fx.now() >= deadline {
                     return fx.exit("timed out waiting for a quorum of JournalNodes");
@@ -169,24 +183,29 @@ impl EditLog {
                     self.replicate(true, fx);
                 }
             }
-            (Phase::Recovering | Phase::Active, &Message::JournalAck { epoch, length })
-                if epoch == self.epoch =>
-            {
+            (
+                Phase::Recovering | Phase::Active | Phase::Closing,
+                &Message::JournalAck { epoch, length },
+            ) if epoch == self.epoch => {
                 journal.is_busy &= journal.agrees && length <= journal.stored;
                 (journal.agrees, journal.last_reply, journal.refusals) = (true, Some(fx.now()), 0);
                 journal.stored = journal.stored.max(length);
-                if !self.is_active() && self.majority(|journal| journal.agrees) {
+                if !self.is_writer() && self.majority(|journal| journal.agrees) {
                     self.phase = Phase::Active;
                     fx.count("namenode_failovers", u64::from(self.recovered_epoch > 0));
                     fx.arm(Timer::RollEditLog, secs(fx.config().roll_s));
                 }
                 self.flush(fx);
             }
-            (Phase::Active, &Message::OutOfSync { epoch }) if epoch == self.epoch => {
+            (Phase::Active | Phase::Closing, &Message::OutOfSync { epoch })
+                if epoch == self.epoch =>
+            {
                 (journal.is_out_of_sync, journal.stored) = (true, 0);
                 self.flush(fx);
             }
-            (Phase::Active, &Message::Fenced { promised }) if promised > self.epoch => {
+            (Phase::Active | Phase::Closing, &Message::Fenced { promised })
+                if promised > self.epoch =>
+            {
                 journal.is_out_of_sync = true;
                 fx.count("namenodes_fenced", u64::from(!self.is_fenced));
                 self.is_fenced = true;
@@ -217,7 +236,7 @@ impl EditLog {
 
     /// Replicates new edits, and commits those that a majority has stored.
     pub(super) fn flush(&mut self, fx: &mut Fx<'_>) {
-        if !self.is_active() {
+        if !self.is_writer() {
             return;
         }
         self.replicate(false, fx);
@@ -232,9 +251,10 @@ impl EditLog {
         let ready = self.outbox.partition_point(|(length, ..)| *length <= self.committed);
         self.outbox.drain(..ready).for_each(|(_, to, message)| fx.send(to, message));
         if self.committed == self.edits.len() {
-            return;
-        }
-        if !self.majority(|journal| !journal.is_out_of_sync) {
+            if self.phase == Phase::Closing {
+                self.enter(Phase::Standby, fx);
+            }
+        } else if !self.majority(|journal| !journal.is_out_of_sync) {
             fx.exit("a majority of JournalNodes failed to store an edit");
         } else if self.waiting_since.is_none() {
             self.waiting_since = Some(fx.now());
@@ -250,6 +270,9 @@ impl EditLog {
 
     /// Sends a message once every edit that it may depend on is committed.
     pub(super) fn send(&mut self, to: NodeId, message: Message, fx: &mut Fx<'_>) {
+        if !self.is_writer() {
+            return fx.send(to, message);
+        }
         self.outbox.push_back((self.edits.len(), to, message));
         self.flush(fx);
     }

@@ -140,7 +140,7 @@ impl FailoverController {
             }
             Message::Request { op, request: Request::TransitionToStandby } => {
                 self.stand_by(log, fx);
-                fx.send(from, Message::Response { op, response: Response::Done });
+                log.send(from, Message::Response { op, response: Response::Done }, fx);
             }
             Message::Response { .. } => {
                 if matches!(&self.state, State::GracefulFence(old) if old.peer == from) {

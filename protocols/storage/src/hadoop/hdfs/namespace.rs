@@ -30,7 +30,7 @@ pub(crate) enum Edit {
     RevokeLease(u64),
     /// Closes the file.
     Release(u64),
-    RollLog,
+    EndSegment,
 }
 
 /// The right to write a file.
@@ -104,7 +104,7 @@ impl Namespace {
                     self.retry_cache.insert(lease.stream, lease.recovery.is_none());
                 }
             }
-            Edit::RollLog => {}
+            Edit::EndSegment => {}
         }
     }
 
