@@ -66,8 +66,8 @@ impl EditLog {
         matches!(self.phase, Phase::Active | Phase::Closing)
     }
 
-    pub(super) fn is_taking_over(&self) -> bool {
-        matches!(self.phase, Phase::Fencing | Phase::Recovering)
+    pub(super) fn is_in_transition(&self) -> bool {
+        !matches!(self.phase, Phase::Standby | Phase::Active)
     }
 
     pub(super) fn take_over(&mut self, fx: &mut Fx<'_>) {

@@ -95,7 +95,7 @@ impl NameNode {
             Input::Timer(Timer::SafeMode) => self.check_safe_mode(fx),
             _ => {}
         }
-        if !self.log.is_taking_over() {
+        if !self.log.is_in_transition() {
             for (from, call) in std::mem::take(&mut self.held) {
                 self.receive(from, &call, fx);
             }
@@ -114,7 +114,7 @@ impl NameNode {
     fn receive(&mut self, from: NodeId, message: &Message, fx: &mut Fx<'_>) {
         match *message {
             Message::Request { request: Request::TransitionToStandby, .. } => {}
-            Message::Request { .. } | Message::RenewLease { .. } if self.log.is_taking_over() => {
+            Message::Request { .. } | Message::RenewLease { .. } if self.log.is_in_transition() => {
                 self.held.push((from, message.clone()));
             }
             Message::Request { op, .. } | Message::RenewLease { op, .. }
