@@ -193,6 +193,10 @@ fn cure(at: &Path, value: &Tree, expected: &str) -> Option<String> {
         Data::Scalar(Value::Number(n)) if is::<Drift>(expected) || is::<Skew<Drift>>(expected) => {
             Some(format!("write parts per million, like \"{n}ppm\""))
         }
+        Data::Scalar(Value::Number(n)) if is_duration(expected) && n.as_f64() < Some(0.0) => Some(
+            "a duration cannot be negative; to disable a timeout, make it longer than the run"
+                .into(),
+        ),
         Data::Scalar(Value::Number(n)) if is_duration(expected) => {
             Some(format!("write a number and a unit, like \"{n}ms\" or \"{n}s\""))
         }

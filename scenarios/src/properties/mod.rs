@@ -6,6 +6,7 @@
 mod file;
 mod redact;
 mod secret;
+mod yaml;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -36,8 +37,12 @@ const INSTEAD: &str = "x-instead";
 const ROUNDED: &str = "x-rounded";
 /// The unit of a duration that a properties file writes as a plain number.
 const BARE_UNIT: &str = "x-bare-unit";
+/// Marks a setting whose unquoted value is read as it is written, because version 4.10 is not 4.1.
+const VERBATIM: &str = "x-verbatim";
 /// The key that names the files.
 const FILES: &str = "properties";
+/// The key that names YAML files, which are read first.
+const YAML: &str = "yaml";
 
 type Table = BTreeMap<String, Tree>;
 
@@ -66,7 +71,13 @@ impl Expander<'_> {
     }
 
     fn visit(&mut self, tree: &mut Tree, root: &Value, schema: &Value, path: &Path) {
-        if matches!(tree.data, Data::Scalar(_)) {
+        if let Data::Scalar(value) = &mut tree.data {
+            if value.is_f64() && schema[VERBATIM] == true {
+                let text = self.sources.text(tree.site.source).get(tree.site.span());
+                if let Some(text) = text.filter(|text| text.parse().ok() == value.as_f64()) {
+                    *value = text.into();
+                }
+            }
             return;
         }
         for schema in alternatives(root, schema) {
@@ -93,16 +104,16 @@ impl Expander<'_> {
     }
 
     fn settings(&mut self, table: &mut Table, schema: &Value, path: &Path) {
-        let files = table.remove(FILES);
+        let files = [(YAML, table.remove(YAML)), (FILES, table.remove(FILES))];
         let (mut written, mut ignored) = (Table::new(), BTreeSet::new());
         for (key, value) in std::mem::take(table) {
             self.flatten(key, value, schema, &mut written);
         }
-        for file in
-            files.iter().flat_map(|files| files.list().unwrap_or(std::slice::from_ref(files)))
-        {
-            if let Err(finding) = self.load(file, schema, table, &mut ignored) {
-                self.findings.push(finding);
+        for (key, files) in &files {
+            for file in files.iter().flat_map(|it| it.list().unwrap_or(std::slice::from_ref(it))) {
+                if let Err(finding) = self.load(key, file, schema, table, &mut ignored) {
+                    self.findings.push(finding);
+                }
             }
         }
         for (name, value) in without_aliases(written, schema) {
@@ -161,6 +172,7 @@ impl Expander<'_> {
     /// Adds a file's modelled settings to `table`, and the names of the others to `ignored`.
     fn load(
         &mut self,
+        key: &str,
         file: &Tree,
         schema: &Value,
         table: &mut Table,
@@ -168,7 +180,10 @@ impl Expander<'_> {
     ) -> Result<(), Finding> {
         let site = &file.site;
         let name = file.as_str().ok_or_else(|| {
-            Finding::error(site.clone(), "`properties` must be a file name or a list of file names")
+            Finding::error(
+                site.clone(),
+                format!("`{key}` must be a file name or a list of file names"),
+            )
         })?;
         let (_, origin) =
             self.texts.iter().find(|(source, _)| *source == site.source).unwrap_or(&self.texts[0]);
@@ -176,6 +191,13 @@ impl Expander<'_> {
         let unreadable = |cause: String| diagnose::unreadable(Some(site.clone()), name, &cause);
         let text =
             text::decode_lossy(&found.bytes).map_err(|error| unreadable(error.to_string()))?;
+        if key == FILES && yaml::is_nested(name, &text) {
+            let message = format!("`{name}` is nested YAML, which `{FILES}` does not read");
+            let help = format!("write `{YAML} = \"{name}\"`");
+            self.findings.push(Finding::warning(site.clone(), message).help(help));
+        }
+        let text =
+            if key == YAML { yaml::flatten(&text).map_err(unreadable)? } else { text.to_string() };
         let properties = file::parse(&text).map_err(unreadable)?;
         if properties.is_empty() {
             self.findings.push(Finding::warning(site.clone(), format!("`{name}` has no settings")));
@@ -341,5 +363,8 @@ pub(crate) fn widen_schema(schema: &mut Value) {
             "type": ["string", "array"],
             "items": { "type": "string" }
         });
+        schema["properties"][YAML] = schema["properties"][FILES].clone();
+        schema["properties"][YAML]["description"] =
+            "YAML files with nested keys, such as Flink's `config.yaml`. `properties` takes precedence.".into();
     }
 }

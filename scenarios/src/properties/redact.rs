@@ -9,7 +9,7 @@ use serde_json::Value;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use super::{FILES, KEYWORD, field, is_unmodelled, modelled, secret};
+use super::{FILES, KEYWORD, YAML, field, is_unmodelled, modelled, secret};
 use crate::schema::{alternatives, of_config};
 use crate::{matrix, suggest};
 
@@ -273,6 +273,7 @@ fn is_hidden_in(root: &Value, schema: &Value, path: &[String]) -> bool {
             let is_misspelled = || suggest::nearest(&name, modelled(schema)).is_some();
             // A modelled setting can have a table as its value.
             return key != FILES
+                && key != YAML
                 && !is_modelled(path.len())
                 && (is_unmodelled(&name, schema)
                     || !((1..path.len()).any(is_modelled) || is_misspelled()));

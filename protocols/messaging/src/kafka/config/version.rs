@@ -67,7 +67,11 @@ impl JsonSchema for Version {
     }
 
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
-        json_schema!({ "type": ["string", "number"], "pattern": r"^(3\.9|4\.[012])(\.\d+)?$" })
+        json_schema!({
+            "type": ["string", "number"],
+            "pattern": r"^(3\.9|4\.[012])(\.\d+)?$",
+            "x-verbatim": true,
+        })
     }
 }
 

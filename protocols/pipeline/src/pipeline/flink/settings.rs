@@ -82,7 +82,7 @@ table! {
         #[schemars(extend("x-bare-unit" = "ms"))]
         "heartbeat.interval" heartbeat_interval: Option<Span> = None,
         /// Time without a heartbeat until a worker counts as lost, and cancels its subtasks. At least
-        /// 1s. Default 50s.
+        /// 1s; Flink does not accept -1. Default 50s.
         #[schemars(extend("x-bare-unit" = "ms"))]
         "heartbeat.timeout" heartbeat_timeout: Span = Span::secs(50),
         /// Consecutive undeliverable heartbeats after which a worker counts as lost. -1 leaves that to
