@@ -124,6 +124,44 @@ fn a_setting_that_affects_results_has_its_own_warning() {
 }
 
 #[test]
+fn a_diagnostic_points_at_its_setting_and_lists_the_valid_values() {
+    let topics = "[[kafka.topic]]\nname = 'a'\n[[kafka.topic]]\n";
+    for (path, table, hint) in [
+        ("kafka.consumer", "group.protocol = 'modern'", "`classic` or `consumer`"),
+        ("pipeline.broker", "controlled.shutdown.enable = 'maybe'", "`true` or `false`"),
+        ("pipeline.broker", "message.max.bytes = 20", "to at least 161"),
+        ("kafka.producer", "max.request.size = 20", "every send fails"),
+        ("kafka.broker", &format!("{topics}max.message.bytes = 20"), "to at least 161"),
+        ("kafka.broker", &format!("{topics}min.insync.replicas = 2"), "add replicas"),
+        ("kafka.broker", &format!("{topics}name = 'b c'"), "invalid name"),
+        ("pipeline.flink", "heartbeat.timeout = -1", "cannot be negative"),
+    ] {
+        let text = loaded_into(path, "log.dirs=a", table, &[])
+            .map_or_else(|error| error.to_string(), |loaded| loaded.remarks.to_string());
+        let quoted = format!("| {}", table.lines().last().unwrap());
+        assert!(text.contains(&quoted) && text.contains(hint), "{text}");
+    }
+}
+
+#[test]
+fn nested_yaml_is_read_with_its_own_key() {
+    let folder = tempfile::tempdir().unwrap();
+    let yaml = "heartbeat:\n  interval: 3 s\n  timeout: 2000\nsecurity:\n  token: hunter2\n";
+    fs::write(folder.path().join("config.yaml"), yaml).unwrap();
+    let remarks = |key: &str| {
+        let scenario = folder.path().join("a.toml");
+        let text = format!("protocol = 'pipeline'\npipeline.flink.{key} = 'config.yaml'");
+        fs::write(&scenario, format!("duration = '1s'\n{text}")).unwrap();
+        let result = load(&Request::of(scenario.to_str().unwrap()), CATALOG);
+        result.map(|loaded| loaded.remarks.to_string()).map_err(|error| error.to_string())
+    };
+    let error = remarks("yaml").unwrap_err();
+    assert!(error.contains("config.yaml:2") && error.contains("must not exceed"), "{error}");
+    assert!(!error.contains("hunter2"), "{error}");
+    assert!(remarks("properties").unwrap().contains("write `yaml = \"config.yaml\"`"));
+}
+
+#[test]
 fn flink_reads_a_plain_number_as_milliseconds() {
     let remarks = |timeout: u32| {
         let file = format!("heartbeat.interval: 2000\nheartbeat.timeout: {timeout}");

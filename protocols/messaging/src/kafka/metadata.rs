@@ -3,6 +3,7 @@
 use std::fmt;
 
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::time::Span;
 
 use super::config::Policy;
 use super::partition_map::PartitionMap;
@@ -17,6 +18,12 @@ pub(super) struct Metadata {
     pub(super) partitions: PartitionMap<PartitionState>,
     /// The indices of the configured reassignments that have started.
     pub(super) reassignments: Vec<usize>,
+    /// Time until the brokers learn that this version is committed. They all learn it from the same
+    /// later append to the metadata log.
+    pub(super) delay: Span,
+    /// Time that they then take to apply it. It is the same for all, because Kafka applies a
+    /// broker's leaderships first, so a follower rarely fetches before its new leader is ready.
+    pub(super) apply_time: Span,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -1,21 +1,11 @@
 //! The defaults of Kafka 4, and its consumer group protocol (KIP-848).
 
 use rehearsal_protocols_messaging::entries::ALL;
-use rehearsal_protocols_testing::scenarios::{load, run};
-use rehearsal_sim::record::Head;
+use rehearsal_protocols_testing::scenarios::load;
 
-const SECOND: i64 = 1_000_000_000;
+use crate::kafka_operations::{SECOND, head};
 
-/// Runs three partitions at 30 records/s for 30 s, and checks the invariants.
-fn head(faults: &str, settings: &[&str]) -> Head {
-    let faults = format!("fault=[{faults}]");
-    let settings = [&[&faults, "expect=[]"], settings].concat();
-    let head = run(&load(ALL, "kafka/broker-crash", &settings, &[]).unwrap(), 1);
-    assert!(head.violations.iter().all(|it| it.property == "progress"), "{}", head.headline());
-    head
-}
-
-/// The same with two members, a 1 s heartbeat and a 10 s session.
+/// Runs [`head`] with two members, a 1 s heartbeat and a 10 s session.
 fn group(faults: &str, settings: &[&str]) -> impl Fn(&str) -> i64 + use<> {
     let common = [
         "cluster.consumers=2",
@@ -35,7 +25,16 @@ fn a_written_value_overrides_the_default_of_the_version() {
     assert!(new > old + 3_000_000, "{old} {new}");
     assert_eq!(latency(&["kafka.version=4.0", "kafka.producer.linger.ms=0"]), old);
     assert_eq!(latency(&["kafka.producer.linger.ms=5"]), new);
-    assert!(load(ALL, "kafka/broker-crash", &["kafka.version=4.10.0"], &[]).is_err());
+}
+
+#[test]
+fn an_unknown_version_is_refused_even_without_quotes() {
+    for version in ["4.10.0", "4.10", "3.90", "3.8"] {
+        let setting = format!("kafka.version={version}");
+        let error =
+            load(ALL, "kafka/broker-crash", &[&setting], &[]).map(drop).unwrap_err().to_string();
+        assert!(error.contains("unknown Kafka version") && !error.contains("percent"), "{error}");
+    }
 }
 
 #[test]

@@ -5,10 +5,10 @@ use rehearsal_protocols_messaging::kafka::Partitioner;
 use rehearsal_protocols_testing::scenarios::{load, run};
 use rehearsal_sim::record::{Head, Judgement};
 
-const SECOND: i64 = 1_000_000_000;
+pub(crate) const SECOND: i64 = 1_000_000_000;
 
 /// Runs three partitions at 30 records/s for 30 s, and checks the invariants.
-fn head(faults: &str, settings: &[&str]) -> Head {
+pub(crate) fn head(faults: &str, settings: &[&str]) -> Head {
     let faults = format!("fault=[{faults}]");
     let settings = [&[&faults, "expect=[]"], settings].concat();
     let head = run(&load(ALL, "kafka/broker-crash", &settings, &[]).unwrap(), 1);
@@ -132,10 +132,37 @@ fn each_size_limit_rejects_records() {
         "kafka.topic=[{max.message.bytes=150}]",
         "kafka.broker.log.segment.bytes=150",
     ] {
-        let run = head("", &[limit, "kafka.producer.batch.size=0"]).metrics;
+        let Head { metrics: run, operations, .. } =
+            head("", &[limit, "kafka.producer.batch.size=0"]);
+        assert_eq!(operations.failed, operations.called, "{limit}");
         assert!(run["records_sent"] > 800);
         assert_eq!([run["records_too_large"], run["records_failed"]], [run["records_sent"]; 2]);
     }
+}
+
+#[test]
+fn a_call_has_failed_only_if_all_its_records_were_refused() {
+    // A segment has room for a batch of two records.
+    let settings = [
+        "kafka.source.records_per_call=3",
+        "kafka.producer.linger.ms=1",
+        "kafka.producer.enable.idempotence=false",
+        "kafka.broker.log.segment.bytes=300",
+    ];
+    let calls = |more: &[&str]| head("", &[&settings, more].concat()).operations;
+    let whole = calls(&["kafka.broker.num.partitions=1"]);
+    assert_eq!(whole.failed, whole.called);
+    // Four records in two partitions: 3 and 1 fail in part, 2 and 2 succeed.
+    let split = calls(&["kafka.broker.num.partitions=2", "kafka.source.records_per_call=4"]);
+    assert!(split.ok > 100 && split.unknown > 100, "{split:?}");
+}
+
+#[test]
+fn a_send_that_times_out_while_blocked_has_failed() {
+    let settings = ["kafka.producer.buffer.memory=16384", "kafka.producer.max.block.ms=10"];
+    let run = head("{ at = '5s', freeze = 'brokers', for = '3s' }", &settings);
+    assert!(run.metrics["sends_timed_out"] > 50);
+    assert_eq!(i64::try_from(run.operations.failed), Ok(run.metrics["sends_timed_out"]));
 }
 
 #[test]
@@ -189,6 +216,31 @@ fn a_write_that_the_isr_shrink_overtakes_waits_and_uses_no_retries() {
     assert_eq!(failed("{ at = '5s', freeze = 'n2', for = '18s' }"), 0);
     // If the follower leaves between two writes, the next one is refused instead.
     assert!(failed("{ at = '5020ms', stop = 'n2', restart_after = '15s' }") > 100);
+}
+
+#[test]
+fn a_write_waits_if_it_arrives_while_the_brokers_apply_the_isr_shrink() {
+    // Writes are 33 ms apart, and the next one follows the stop by 13 ms.
+    let failed = |setting| {
+        let settings = [
+            "kafka.broker.default.replication.factor=2",
+            "kafka.broker.num.partitions=1",
+            "kafka.producer.retries=1",
+            setting,
+        ];
+        head("{ at = '5020ms', stop = 'n2', restart_after = '15s' }", &settings).metrics["records_failed"]
+    };
+    assert_eq!(failed("kafka.metadata_apply_time=40ms"), 0);
+    assert!(failed("kafka.metadata_apply_time=2ms") > 100);
+}
+
+#[test]
+fn a_failover_waits_until_the_brokers_learn_of_the_election() {
+    let failover = |delay: &str| {
+        let setting = format!("kafka.metadata_delay={delay}");
+        head("{ at = '5s', kill = 'n1' }", &[&setting]).metrics["failover_ns"]
+    };
+    assert_eq!(failover("400ms") - failover("0s"), 2 * SECOND / 5);
 }
 
 #[test]

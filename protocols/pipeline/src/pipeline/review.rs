@@ -259,7 +259,8 @@ impl protocol::Config for Config {
     }
 
     fn review_nested(&self, _: Span) -> Vec<(String, Remark)> {
-        self.unused_settings().into_iter().map(|remark| (String::new(), remark)).collect()
+        let own = self.unused_settings().into_iter().map(|remark| (String::new(), remark));
+        own.chain(self.nested_kafka_remarks()).collect()
     }
 
     fn review_cluster(&self, counts: &[u32]) -> Vec<Remark> {

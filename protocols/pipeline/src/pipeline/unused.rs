@@ -32,7 +32,6 @@ impl Config {
             remarks.extend(self.unused_restart_settings());
         }
         remarks.extend(self.replaced_values());
-        remarks.extend(self.unused_kafka_settings());
         remarks
     }
 
@@ -176,7 +175,7 @@ impl Config {
     }
 
     /// Kafka's own rules, for which the job is the only transactional producer.
-    fn unused_kafka_settings(&self) -> Vec<Remark> {
+    pub(super) fn nested_kafka_remarks(&self) -> Vec<(String, Remark)> {
         let mut kafka = self.kafka.clone();
         kafka.producer.transaction_timeout_ms = Settings::default().producer.transaction_timeout_ms;
         kafka.topic.iter_mut().for_each(|topic| topic.partitions = None);
@@ -186,10 +185,10 @@ impl Config {
         let mut remarks = Vec::new();
         for found in without_transactions {
             if always.contains(&found) {
-                remarks.push(found.1);
+                remarks.push(found);
             } else if !self.is_transactional() {
                 let help = "use Flink or Kafka Streams with an exactly-once guarantee".to_owned();
-                remarks.push(Remark { help, ..found.1 });
+                remarks.push((found.0, Remark { help, ..found.1 }));
             }
         }
         remarks

@@ -79,7 +79,7 @@ class Plan:
 
 def read_plan(scenario: Scenario) -> Plan:
     table = scenario.table
-    table.ignore("kafka.history_limit")
+    table.ignore("kafka.history_limit", "kafka.metadata_delay", "kafka.metadata_apply_time")
     if table.duration("kafka.writeback", 0):
         raise table.refusal("kafka.writeback", 'real writes always survive here, which corresponds to "0s"')
     partitions = table.integer("kafka.broker.num.partitions", 1, minimum=1)

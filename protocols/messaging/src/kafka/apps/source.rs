@@ -18,8 +18,7 @@ use crate::kafka::{ClientInput, Fx, Kafka, Producer, ProducerEvent, Record, Time
 pub(in crate::kafka) struct Source {
     producer: Producer,
     client: u32,
-    /// The open calls and their numbers of unacknowledged records.
-    calls: SortedMap<CallId, usize>,
+    calls: SortedMap<CallId, OpenCall>,
     /// The first record of each call that waits for the next transaction.
     backlog: Vec<(CallId, Record)>,
     /// Whether the producer is initializing or ending a transaction.
@@ -27,6 +26,13 @@ pub(in crate::kafka) struct Source {
     is_stopping: bool,
     transactions: u64,
     lane: Arc<str>,
+}
+
+/// The numbers of a call's records that have no result yet, and that were refused.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct OpenCall {
+    pending: usize,
+    refused: usize,
 }
 
 fn is_transactional(fx: &Fx<'_>) -> bool {
@@ -125,16 +131,17 @@ impl Source {
                     self.send(call, &first, fx);
                 }
             }
-            let Some(event) = self.producer.next_event() else { return };
+            let Some((event, is_refused)) = self.producer.next_result() else { return };
             match event {
                 ProducerEvent::Ready => self.is_blocked = false,
                 ProducerEvent::Acked { partition, offset, records } => {
                     fx.sum_of(&self.lane, THROUGHPUT, records.len() as u64);
-                    self.settle(&records, true, fx);
+                    self.settle(&records, &Outcome::Ok(()), fx);
                     observe(Observed::Acknowledged { partition, offset, records }, fx);
                 }
                 ProducerEvent::Failed { records, .. } => {
-                    self.settle(&records, false, fx);
+                    let outcome = if is_refused { Outcome::Failed } else { Outcome::Unknown };
+                    self.settle(&records, &outcome, fx);
                     observe(
                         Observed::SendFailed(records.iter().map(|record| record.id).collect()),
                         fx,
@@ -178,11 +185,12 @@ impl Source {
                 fx.arm(Timer::Application, wait);
             }
         }
-        self.calls.insert(call, count);
+        self.calls.insert(call, OpenCall { pending: count, refused: 0 });
     }
 
-    /// Outside a transaction, a call ends with its last acknowledgement or its first failure.
-    fn settle(&mut self, records: &[Record], is_acknowledged: bool, fx: &mut Fx<'_>) {
+    /// Outside a transaction, a call ends with its last record, or with the first whose result is
+    /// unknown. It has failed only if all its records were refused.
+    fn settle(&mut self, records: &[Record], result: &Outcome<()>, fx: &mut Fx<'_>) {
         let per_call = u64::from(fx.config().source.records_per_call);
         let mut rest = if is_transactional(fx) { &[] } else { records };
         while let Some(first) = rest.first() {
@@ -193,11 +201,17 @@ impl Source {
                 .count();
             rest = &rest[count..];
             let Some(open) = self.calls.get_mut(&call) else { continue };
-            *open -= count;
-            if *open == 0 || !is_acknowledged {
-                self.calls.remove(&call);
-                fx.reply(call, if is_acknowledged { Outcome::Ok(()) } else { Outcome::Unknown });
-            }
+            open.pending -= count;
+            open.refused += if matches!(result, Outcome::Failed) { count } else { 0 };
+            let outcome = match (result, open.refused) {
+                (Outcome::Unknown, _) => Outcome::Unknown,
+                _ if open.pending > 0 => continue,
+                (_, 0) => Outcome::Ok(()),
+                (_, refused) if refused as u64 == per_call => Outcome::Failed,
+                _ => Outcome::Unknown,
+            };
+            self.calls.remove(&call);
+            fx.reply(call, outcome);
         }
     }
 

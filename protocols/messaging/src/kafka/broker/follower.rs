@@ -16,6 +16,9 @@ use crate::kafka::{Bug, Fx, Role};
 impl Broker {
     /// Keeps one fetch in flight to each leader.
     pub(super) fn fetch_from_leaders(&mut self, fx: &mut Fx<'_>) {
+        if self.lifecycle.is_applying(fx.now()) {
+            return;
+        }
         let config = &fx.config().broker;
         for leader in fx.all(Role::Broker) {
             let partitions = self.index.by_leader.of(Some(leader));

@@ -32,6 +32,10 @@ pub(super) struct Lifecycle {
     refusals: u32,
     pub(super) next_heartbeat: LocalTime,
     pub(super) latest: Arc<Metadata>,
+    /// When the broker starts and finishes applying `latest`.
+    applying: Option<(LocalTime, LocalTime)>,
+    /// Whether `latest` answers an ISR proposal. A leader applies such a response at once.
+    has_isr_result: bool,
 }
 
 impl Lifecycle {
@@ -45,7 +49,13 @@ impl Lifecycle {
             refusals: 0,
             next_heartbeat: fx.now() + Span(phase),
             latest: Arc::new(Metadata::initial(fx)),
+            applying: None,
+            has_isr_result: false,
         }
+    }
+
+    pub(super) fn is_applying(&self, now: LocalTime) -> bool {
+        self.applying.is_some_and(|(start, _)| start <= now)
     }
 }
 
@@ -73,7 +83,8 @@ impl Broker {
             link.next_heartbeat = fx.now() + interval;
             network.send(link.controller, Lane::Heartbeat, request, timeout, fx);
         }
-        if network.is_idle(Lane::Metadata) {
+        // The request reports the version that the broker has applied.
+        if network.is_idle(Lane::Metadata) && link.applying.is_none() {
             let request = Request::FetchMetadata { known_version: link.latest.version };
             network.send(link.controller, Lane::Metadata, request, timeout, fx);
         }
@@ -106,6 +117,7 @@ impl Broker {
         match response {
             Response::Cluster(metadata) if metadata.version >= link.latest.version => {
                 link.latest = metadata.clone();
+                link.has_isr_result |= call.header.is_on(Lane::AlterPartition);
                 if metadata.brokers[fx.me().index()].epoch == fx.incarnation() {
                     if std::mem::take(&mut link.refusals) > 0 {
                         link.next_heartbeat = fx.now();
@@ -131,12 +143,19 @@ impl Broker {
 
     /// Applies the latest metadata, once it includes this process's registration.
     pub(super) fn apply_metadata(&mut self, fx: &mut Fx<'_>) {
-        let latest = &self.lifecycle.latest;
+        let Lifecycle { latest, applying, has_isr_result, .. } = &mut self.lifecycle;
+        let is_immediate = std::mem::take(has_isr_result);
         if latest.version == self.metadata.version
             || latest.brokers[fx.me().index()].epoch != fx.incarnation()
         {
             return;
         }
+        let start = fx.now() + latest.delay;
+        let (_, end) = *applying.get_or_insert((start, start + latest.apply_time));
+        if !is_immediate && !self.network.alarm.is_due(end, fx) {
+            return;
+        }
+        *applying = None;
         let metadata = latest.clone();
         self.metadata = metadata.clone();
         for (id, state) in metadata.partitions.iter() {

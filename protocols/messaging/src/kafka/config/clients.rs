@@ -23,28 +23,51 @@ pub(in crate::kafka) struct ConnectionConfig {
     pub(in crate::kafka) max_in_flight: usize,
 }
 
-/// Reads the keys that both clients have.
-macro_rules! connection_config {
-    ($config:ident, $retry_max:expr, $max_in_flight:expr) => {{
-        let reconnect = $config.reconnect_backoff_ms;
-        ConnectionConfig {
-            reconnect: Backoff::new(
-                reconnect.millis_or(50),
-                $config.reconnect_backoff_max_ms.millis_or(reconnect.or(1000)),
-            ),
-            setup_timeout: Backoff::new(
-                $config.setup_timeout_ms.millis_or(10_000),
-                $config.setup_timeout_max_ms.millis_or(30_000),
-            ),
-            retry: Backoff::new($config.retry_backoff_ms.span(), $retry_max),
-            request_timeout: $config.request_timeout_ms.span(),
-            metadata_max_age: $config.metadata_max_age_ms.span(),
-            max_in_flight: $max_in_flight,
+/// Declares a client's table, and adds the connection settings that both clients have.
+macro_rules! client_settings {
+    ($(#[$outer:meta])* $table:ident { $($public:tt)* } { $($lenient:tt)* }) => {
+        settings! {
+            $(#[$outer])*
+            $table { $($public)* } {
+                $($lenient)*
+                /// Pause before reconnecting to a broker. It doubles with each failure. Default 50.
+                #[schemars(extend("x-unit" = "ms"))]
+                "reconnect.backoff.ms" reconnect_backoff_ms: u64,
+                /// Limit of that pause. Default 1000, or `reconnect.backoff.ms` if that is set.
+                #[schemars(extend("x-unit" = "ms"))]
+                "reconnect.backoff.max.ms" reconnect_backoff_max_ms: u64,
+                /// Time until a connection attempt fails. It doubles with each failure. Default 10000.
+                #[schemars(extend("x-unit" = "ms"))]
+                "socket.connection.setup.timeout.ms" setup_timeout_ms: u64,
+                /// Limit of that timeout. Default 30000.
+                #[schemars(extend("x-unit" = "ms"))]
+                "socket.connection.setup.timeout.max.ms" setup_timeout_max_ms: u64,
+            }
         }
-    }};
+
+        impl $table {
+            fn connections_with(&self, retry_max: Span, max_in_flight: usize) -> ConnectionConfig {
+                let reconnect = self.reconnect_backoff_ms;
+                ConnectionConfig {
+                    reconnect: Backoff::new(
+                        reconnect.millis_or(50),
+                        self.reconnect_backoff_max_ms.millis_or(reconnect.or(1000)),
+                    ),
+                    setup_timeout: Backoff::new(
+                        self.setup_timeout_ms.millis_or(10_000),
+                        self.setup_timeout_max_ms.millis_or(30_000),
+                    ),
+                    retry: Backoff::new(self.retry_backoff_ms.span(), retry_max),
+                    request_timeout: self.request_timeout_ms.span(),
+                    metadata_max_age: self.metadata_max_age_ms.span(),
+                    max_in_flight,
+                }
+            }
+        }
+    };
 }
 
-settings! {
+client_settings! {
     /// Producer settings.
     #[schemars(extend("x-properties" = unmodelled::PRODUCER))]
     #[schemars(extend("x-affects-results" = unmodelled::PRODUCER_AFFECTS_RESULTS))]
@@ -114,25 +137,13 @@ settings! {
         /// Size of a socket's send buffer, which limits what `acks = 0` can lose; -1 means Linux's
         /// maximum of 4 MiB. Default 131072.
         "send.buffer.bytes" send_buffer_bytes: i64,
-        /// Pause before reconnecting to a broker. It doubles with each failure. Default 50.
-        #[schemars(extend("x-unit" = "ms"))]
-        "reconnect.backoff.ms" reconnect_backoff_ms: u64,
-        /// Limit of that pause. Default 1000, or `reconnect.backoff.ms` if that is set.
-        #[schemars(extend("x-unit" = "ms"))]
-        "reconnect.backoff.max.ms" reconnect_backoff_max_ms: u64,
-        /// Time until a connection attempt fails. It doubles with each failure. Default 10000.
-        #[schemars(extend("x-unit" = "ms"))]
-        "socket.connection.setup.timeout.ms" setup_timeout_ms: u64,
-        /// Limit of that timeout. Default 30000.
-        #[schemars(extend("x-unit" = "ms"))]
-        "socket.connection.setup.timeout.max.ms" setup_timeout_max_ms: u64,
     }
 }
 
 impl ProducerConfig {
     pub(in crate::kafka) fn connections(&self) -> ConnectionConfig {
         let max_in_flight = self.max_in_flight_requests_per_connection as usize;
-        connection_config!(self, self.retry_backoff_max_ms.span(), max_in_flight)
+        self.connections_with(self.retry_backoff_max_ms.span(), max_in_flight)
     }
 
     pub(in crate::kafka) fn max_block(&self) -> Span {
@@ -174,7 +185,7 @@ impl ProducerConfig {
     }
 }
 
-settings! {
+client_settings! {
     /// Consumer settings.
     #[schemars(extend("x-properties" = unmodelled::CONSUMER))]
     #[schemars(extend("x-affects-results" = unmodelled::CONSUMER_AFFECTS_RESULTS))]
@@ -234,18 +245,6 @@ settings! {
         /// Limit of the backoff of metadata requests, which doubles. Default 1000.
         #[schemars(extend("x-unit" = "ms"))]
         "retry.backoff.max.ms" retry_backoff_max_ms: u64,
-        /// Pause before reconnecting to a broker. It doubles with each failure. Default 50.
-        #[schemars(extend("x-unit" = "ms"))]
-        "reconnect.backoff.ms" reconnect_backoff_ms: u64,
-        /// Limit of that pause. Default 1000, or `reconnect.backoff.ms` if that is set.
-        #[schemars(extend("x-unit" = "ms"))]
-        "reconnect.backoff.max.ms" reconnect_backoff_max_ms: u64,
-        /// Time until a connection attempt fails. It doubles with each failure. Default 10000.
-        #[schemars(extend("x-unit" = "ms"))]
-        "socket.connection.setup.timeout.ms" setup_timeout_ms: u64,
-        /// Limit of that timeout. Default 30000.
-        #[schemars(extend("x-unit" = "ms"))]
-        "socket.connection.setup.timeout.max.ms" setup_timeout_max_ms: u64,
     }
 }
 
@@ -259,7 +258,7 @@ impl ConsumerConfig {
     }
 
     pub(in crate::kafka) fn connections(&self) -> ConnectionConfig {
-        connection_config!(self, self.retry_backoff_max_ms.millis_or(1000), usize::MAX)
+        self.connections_with(self.retry_backoff_max_ms.millis_or(1000), usize::MAX)
     }
 }
 

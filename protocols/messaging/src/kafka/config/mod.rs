@@ -6,10 +6,10 @@ macro_rules! settings {
     (@invalid $table:ident) => {};
     (@invalid $table:ident $($key:literal $field:ident)+) => {
         impl $table {
-            /// The lenient keys whose values are invalid.
-            pub(super) fn invalid_keys(&self) -> impl Iterator<Item = &'static str> {
-                let keys = [$(($key, self.$field == super::values::Lenient::Invalid)),+];
-                keys.into_iter().filter_map(|(key, is_invalid)| is_invalid.then_some(key))
+            /// The lenient keys whose values are invalid, each with its valid values.
+            pub(super) fn invalid_keys(&self) -> Vec<(&'static str, &'static str)> {
+                let keys = [$(($key, self.$field.expected())),+];
+                keys.into_iter().filter_map(|(key, valid)| Some((key, valid?))).collect()
             }
         }
     };
@@ -84,7 +84,7 @@ mod written;
 use rehearsal_protocols_consensus::raft;
 use rehearsal_sim::protocol::{self, Remark};
 use rehearsal_sim::random::Stream;
-use rehearsal_sim::time::Span;
+use rehearsal_sim::time::{Span, SpanRange};
 
 pub(super) use clients::ConnectionConfig;
 pub use clients::{ConsumerConfig, ProducerConfig, SinkConfig, SourceConfig};
@@ -137,6 +137,12 @@ settings! {
         #[schemars(range(min = 1))]
         #[serde(deserialize_with = "positive")]
         "dirty_bytes" dirty_bytes: u64 = 3_200_000_000,
+        /// Time from the commit of a metadata change until the brokers learn of it. Kafka 3.9 takes
+        /// "25ms..525ms". Default 0s.
+        "metadata_delay" metadata_delay: SpanRange = Span::ZERO.into(),
+        /// Time that the brokers then take to apply the change, in which followers do not fetch.
+        /// It depends on the machine. Default 0s.
+        "metadata_apply_time" metadata_apply_time: SpanRange = Span::ZERO.into(),
         /// Runs with more records than this skip the `no_log_anomalies` check. Default 20000.
         "history_limit" history_limit: u64 = 20_000,
     }
@@ -265,7 +271,7 @@ metric.records_lost = { max = 0 }
     }
 
     fn review_nested(&self, _: Span) -> Vec<(String, Remark)> {
-        [review::nested(self), unused::settings(self)].concat()
+        [review::nested(self), rejected::small_segments(self), unused::settings(self)].concat()
     }
 
     fn review_cluster(&self, counts: &[u32]) -> Vec<Remark> {

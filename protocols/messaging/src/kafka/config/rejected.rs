@@ -13,7 +13,6 @@ pub(super) fn settings(config: &Config) -> Vec<Remark> {
     let mut remarks = consumer_keys(&config.consumer);
     remarks.extend(group_timeouts(config));
     remarks.extend(by_version(config));
-    remarks.extend(small_segments(config));
     remarks
 }
 
@@ -112,15 +111,16 @@ fn group_timeouts(config: &Config) -> impl Iterator<Item = Remark> {
     })
 }
 
-fn small_segments(config: &Config) -> Option<Remark> {
-    let is_small = |bytes: Option<u64>| bytes.is_some_and(|bytes| bytes < 1 << 20);
-    let key = if is_small(config.broker.log_segment_bytes.get()) {
-        "broker.log.segment.bytes"
-    } else {
-        config.topic.iter().any(|topic| is_small(topic.segment_bytes.get())).then_some("topic")?
-    };
+pub(super) fn small_segments(config: &Config) -> Vec<(String, Remark)> {
+    let topics =
+        config.topics().map(|(id, it)| (format!("topic[{id}]"), "segment.bytes", it.segment_bytes));
+    let broker = ("broker".to_owned(), "log.segment.bytes", config.broker.log_segment_bytes);
+    let is_rejected = |bytes| config.version >= Version::V4_1 && bytes < 1 << 20;
     let message = "Kafka 4.1 rejects segments below 1 MiB; the simulation uses them anyway";
-    (config.version >= Version::V4_1).then(|| warning(key, message, "use at least 1048576 bytes"))
+    let small = topics.chain([broker]).filter(|(.., bytes)| bytes.get().is_some_and(is_rejected));
+    small
+        .map(|(table, key, _)| (table, warning(key, message, "use at least 1048576 bytes")))
+        .collect()
 }
 
 fn by_version(config: &Config) -> Vec<Remark> {

@@ -3,8 +3,8 @@
 use rehearsal_protocols_common::limits;
 use rehearsal_sim::protocol::Remark;
 
-use super::{Acks, Config, OFFSETS, ProducerConfig, Reassignment, TRANSACTIONS};
-use crate::kafka::record::BATCH_HEADER;
+use super::{Acks, Config, OFFSETS, ProducerConfig, Reassignment, TRANSACTIONS, TopicConfig};
+use crate::kafka::record::{BATCH_HEADER, TopicId};
 
 const MAX_TOPICS: usize = 100;
 const MAX_BROKERS: u16 = 100;
@@ -19,34 +19,52 @@ pub(super) fn warning(key: &'static str, message: &str, help: &str) -> Remark {
     Remark { is_error: false, ..error(key, message, help) }
 }
 
-/// Settings that Kafka starts with, but that make requests fail.
-fn refused(config: &Config) -> impl Iterator<Item = Remark> {
-    let Config { broker, producer, consumer, record_size, .. } = config;
+/// Kafka starts such a consumer, but refuses its requests.
+fn refused_session(config: &Config) -> Option<Remark> {
+    let Config { broker, consumer, .. } = config;
     let is_allowed = consumer.uses_consumer_protocol()
         || broker.allows_session(consumer.session_timeout_ms.span());
-    let session = (!is_allowed).then(|| {
+    (!is_allowed).then(|| {
         warning(
             "consumer.session.timeout.ms",
             "Kafka does not let a consumer with this `session.timeout.ms` join",
             "the broker's `group.min.session.timeout.ms` and `group.max.session.timeout.ms` \
              (6000 and 1800000 by default) must allow it",
         )
-    });
-    let is_rejected = |(id, _)| {
-        let policy = config.policy(id, MAX_BROKERS);
-        BATCH_HEADER + record_size > policy.max_batch_bytes.min(policy.segment_bytes)
-    };
-    let size = if let Some(key) = producer.exceeded_limit(*record_size) {
+    })
+}
+
+/// The first size limit that makes every send fail. If that limit has its default, the warning
+/// points at `record_size`.
+fn refused_size(config: &Config) -> Option<(String, Remark)> {
+    let Config { broker, producer, record_size, .. } = config;
+    let at_size = |remark| ("record_size".to_owned(), Remark { key: "", ..remark });
+    if let Some(key) = producer.exceeded_limit(*record_size) {
         let message = format!("every send fails, because one batch exceeds `{key}`");
         let help = format!("raise `producer.{key}`, or reduce `record_size` or `batch.size`");
-        Some(warning("record_size", &message, &help))
-    } else {
-        config.topics().any(is_rejected).then(|| {
-            let help = "raise `message.max.bytes` or `log.segment.bytes`, or the topic's override";
-            warning("record_size", "Kafka's brokers reject records of this size", help)
+        let remark = warning(key, &message, &help);
+        let is_set = producer.written.has(key);
+        return Some(if is_set { ("producer".to_owned(), remark) } else { at_size(remark) });
+    }
+    config.topics().find_map(|(id, topic)| {
+        let (policy, bytes) = (config.policy(id, MAX_BROKERS), BATCH_HEADER + record_size);
+        let (own, own_key, key) = if bytes > policy.max_batch_bytes {
+            (topic.max_message_bytes, "max.message.bytes", "message.max.bytes")
+        } else if bytes > policy.segment_bytes {
+            (topic.segment_bytes, "segment.bytes", "log.segment.bytes")
+        } else {
+            return None;
+        };
+        let remark = |key| {
+            let help = format!("raise `{key}` to at least {bytes}, or reduce `record_size`");
+            warning(key, "Kafka's brokers reject records of this size", &help)
+        };
+        Some(match own.get() {
+            Some(_) => (format!("topic[{id}]"), remark(own_key)),
+            None if broker.written.has(key) => ("broker".to_owned(), remark(key)),
+            None => at_size(remark(key)),
         })
-    };
-    session.into_iter().chain(size)
+    })
 }
 
 /// Kafka creates an internal topic only when it has enough brokers.
@@ -129,24 +147,25 @@ pub(super) fn settings(config: &Config) -> Vec<Remark> {
     ];
     let broken = rules.into_iter().filter(|rule| rule.0);
     let errors = broken.map(|(_, key, message, help)| error(key, message, help));
-    errors.chain(topics(config)).chain(refused(config)).collect()
+    errors.chain(topic_count(config)).chain(refused_session(config)).collect()
 }
 
-/// Checks the keys of the reassignments, and reports lenient keys with invalid values.
+/// The remarks that belong to one topic, reassignment or lenient key.
 pub(super) fn nested(config: &Config) -> Vec<(String, Remark)> {
-    let mut remarks = Vec::new();
-    let mut report = |table: String, keys: &mut dyn Iterator<Item = &'static str>| {
-        for key in keys {
-            let message = format!("`{key}` has an invalid value, so its default applies");
-            remarks
-                .push((table.clone(), warning(key, &message, "write one of its values literally")));
-        }
-    };
-    report("broker".to_owned(), &mut config.broker.invalid_keys());
-    report("producer".to_owned(), &mut config.producer.invalid_keys());
-    report("consumer".to_owned(), &mut config.consumer.invalid_keys());
-    for (id, topic) in config.topics() {
-        report(format!("topic[{id}]"), &mut topic.invalid_keys());
+    let mut remarks = Vec::from_iter(refused_size(config));
+    let mut report =
+        |table: String, keys: Vec<(&'static str, &'static str)>, more: Option<Remark>| {
+            let invalid = keys.into_iter().map(|(key, valid)| {
+                let message = format!("`{key}` has an invalid value, so its default applies");
+                warning(key, &message, &format!("write {valid}"))
+            });
+            remarks.extend(invalid.chain(more).map(|remark| (table.clone(), remark)));
+        };
+    report("broker".to_owned(), config.broker.invalid_keys(), None);
+    report("producer".to_owned(), config.producer.invalid_keys(), None);
+    report("consumer".to_owned(), config.consumer.invalid_keys(), None);
+    for (id, own) in config.topics().take(MAX_TOPICS) {
+        report(format!("topic[{id}]"), own.invalid_keys(), topic(config, id, own));
     }
     for (index, step) in config.reassign.iter().enumerate() {
         remarks.extend(reassignment(config, step).map(|it| (format!("reassign[{index}]"), it)));
@@ -173,26 +192,37 @@ fn reassignment(config: &Config, step: &Reassignment) -> Option<Remark> {
     })
 }
 
-fn topics(config: &Config) -> Option<Remark> {
-    if !(1..=MAX_TOPICS).contains(&config.topic.len()) {
+fn topic_count(config: &Config) -> Option<Remark> {
+    (!(1..=MAX_TOPICS).contains(&config.topic.len())).then(|| {
         let message = format!("there must be 1 to {MAX_TOPICS} topics");
-        return Some(error("topic", &message, "remove `topic` to use the default"));
-    }
-    let is_legal = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
-    config.topics().find_map(|(id, topic)| {
-        let partitions = config.policy(id, MAX_BROKERS).partitions;
-        let (problem, help) =
-            if !(1..250).contains(&topic.name.len()) || !topic.name.chars().all(is_legal) {
-                ("has an invalid name", "use 1 to 249 ASCII letters, digits, `.`, `_` and `-`")
-            } else if config.topic_id(&topic.name) != Some(id) {
-                ("is declared twice", "give each topic its own `name`")
-            } else if topic.grow.as_ref().is_some_and(|grow| grow.partitions <= partitions) {
-                ("can only gain partitions", "set `grow.partitions` to the new, larger total")
-            } else {
-                return None;
-            };
-        Some(error("topic", &format!("topic {:?} {problem}", topic.name), help))
+        error("topic", &message, "remove `topic` to use the default")
     })
+}
+
+fn topic(config: &Config, id: TopicId, topic: &TopicConfig) -> Option<Remark> {
+    let policy = config.policy(id, MAX_BROKERS);
+    let is_legal = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
+    let (key, problem, help) = if !(1..250).contains(&topic.name.len())
+        || !topic.name.chars().all(is_legal)
+    {
+        ("name", "has an invalid name", "use 1 to 249 ASCII letters, digits, `.`, `_` and `-`")
+    } else if config.topic_id(&topic.name) != Some(id) {
+        ("name", "is declared twice", "give each topic its own `name`")
+    } else if topic.grow.as_ref().is_some_and(|grow| grow.partitions <= policy.partitions) {
+        ("grow", "can only gain partitions", "set `grow.partitions` to the new, larger total")
+    } else {
+        let is_limited = topic.min_insync_replicas > Some(policy.replicas);
+        return is_limited.then(|| limited_min_isr("min.insync.replicas", topic, policy.replicas));
+    };
+    Some(error(key, &format!("topic {:?} {problem}", topic.name), help))
+}
+
+fn limited_min_isr(key: &'static str, topic: &TopicConfig, replicas: u16) -> Remark {
+    let message = format!(
+        "topic {:?} has a replication factor of {replicas}, which limits `min.insync.replicas`",
+        topic.name
+    );
+    warning(key, &message, "add replicas")
 }
 
 pub(super) fn cluster(config: &Config, counts: &[u32]) -> Vec<Remark> {
@@ -217,18 +247,23 @@ pub(super) fn cluster(config: &Config, counts: &[u32]) -> Vec<Remark> {
     let (mut all_partitions, mut all_replicas) = (0_u32, 0_u32);
     for (id, topic) in config.topics().take(MAX_TOPICS) {
         let policy = config.policy(id, MAX_BROKERS);
-        let has = format!("topic {:?} has a replication factor of {}", topic.name, policy.replicas);
         if u32::from(policy.replicas) > brokers {
-            let key =
-                topic.replication_factor.map_or("broker.default.replication.factor", |_| "topic");
-            let message = format!("{has}, but `cluster.brokers` is {brokers}");
+            let key = match topic.replication_factor {
+                None => "broker.default.replication.factor",
+                Some(_) if id == 0 => "topic[0].replication.factor",
+                // A key is a literal, so it cannot select any topic.
+                Some(_) => "cluster.brokers",
+            };
+            let message = format!(
+                "topic {:?} has a replication factor of {}, but `cluster.brokers` is {brokers}",
+                topic.name, policy.replicas
+            );
             remarks.push(error(key, &message, "add brokers, or reduce the replication factor"));
         }
-        if topic.min_insync_replicas.unwrap_or(config.broker.min_insync_replicas) > policy.replicas
+        if topic.min_insync_replicas.is_none()
+            && config.broker.min_insync_replicas > policy.replicas
         {
-            let key = topic.min_insync_replicas.map_or("broker.min.insync.replicas", |_| "topic");
-            let message = format!("{has}, which limits `min.insync.replicas`");
-            remarks.push(warning(key, &message, "add replicas"));
+            remarks.push(limited_min_isr("broker.min.insync.replicas", topic, policy.replicas));
         }
         let partitions = topic.grow.as_ref().map_or(policy.partitions, |grow| grow.partitions);
         all_partitions += u32::from(partitions);

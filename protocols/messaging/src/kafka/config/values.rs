@@ -76,6 +76,35 @@ impl<T> Lenient<T> {
     }
 }
 
+impl<T: ValidValues> Lenient<T> {
+    /// The valid values, if this is not one of them.
+    pub(super) fn expected(&self) -> Option<&'static str> {
+        matches!(self, Lenient::Invalid).then_some(T::TEXT)
+    }
+}
+
+/// Describes the values of a lenient setting for a hint.
+pub(super) trait ValidValues {
+    const TEXT: &'static str;
+}
+
+macro_rules! valid_values {
+    ($($type:ty = $text:literal,)*) => {
+        $(impl ValidValues for $type {
+            const TEXT: &'static str = $text;
+        })*
+    };
+}
+
+valid_values! {
+    bool = "`true` or `false`",
+    u8 = "0 or 1",
+    u64 = "a whole number, 0 or more",
+    i64 = "a whole number, or -1",
+    GroupProtocol = "`classic` or `consumer`",
+    RemoteAssignor = "`uniform` or `range`",
+}
+
 impl Lenient<u64> {
     pub(super) fn millis_or(self, default: u64) -> Span {
         Millis(self.or(default)).span()

@@ -12,6 +12,9 @@ const TIMEOUT: Span = Span::secs(30);
 impl Consumer {
     /// Commits if `enable.auto.commit` is set, and then leaves the group unless the member is
     /// static. Do not poll afterwards, but keep passing inputs until [`Consumer::is_closed`].
+    ///
+    /// Not a stable API.
+    #[doc(hidden)]
     pub fn begin_close(&mut self, fx: &mut Fx<'_>) {
         if self.closing.is_none() {
             self.closing = Some(fx.now() + TIMEOUT);
@@ -23,6 +26,9 @@ impl Consumer {
     }
 
     /// Whether a graceful close has finished or timed out.
+    ///
+    /// Not a stable API.
+    #[doc(hidden)]
     pub fn is_closed(&self, fx: &Fx<'_>) -> bool {
         let is_done = self.group.has_left() && self.network.is_idle(Lane::Coordinator);
         self.closing.is_some_and(|deadline| is_done || deadline <= fx.now())

@@ -13,7 +13,7 @@ use rehearsal_protocols_common::session::Session;
 use rehearsal_protocols_consensus::raft;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::protocol::{Boot, Input, Protocol, Reach, Standing, Survivor};
-use rehearsal_sim::time::Span;
+use rehearsal_sim::time::{Span, SpanRange};
 use rehearsal_sim::view::View;
 
 pub(super) use store::MetadataStore;
@@ -49,6 +49,12 @@ fn with_raft<R>(fx: &mut Fx<'_>, code: impl FnOnce(&mut Effects<'_, Raft>) -> R)
     let role =
         |role| if role == Role::Controller { raft::Role::Server } else { raft::Role::Client };
     fx.nest(&fx.config().raft(), role, code).0
+}
+
+/// A random time in a range. A single value uses no random number.
+fn time_in(range: SpanRange, fx: &mut Fx<'_>) -> Span {
+    let width = range.hi.0.saturating_sub(range.lo.0);
+    if width == 0 { range.lo } else { range.lo + Span(fx.pick(width)) }
 }
 
 impl Controller {
@@ -137,6 +143,8 @@ impl Controller {
             active.check_deadlines(&mut self.alarm, fx);
             if !self.is_proposing && active.draft != *active.committed {
                 active.draft.version += 1;
+                active.draft.delay = time_in(fx.config().metadata_delay, fx);
+                active.draft.apply_time = time_in(fx.config().metadata_apply_time, fx);
                 let draft = active.draft.clone();
                 self.propose(draft, fx);
             }

@@ -30,7 +30,11 @@ impl Producer {
                 }
                 fx.count("sends_timed_out", 1);
                 let partition = TopicPartition::new(send.topic, send.partition.unwrap_or(0));
-                self.report(ProducerEvent::Failed { partition, records: [send.record].into() }, 1);
+                self.report(
+                    ProducerEvent::Failed { partition, records: [send.record].into() },
+                    1,
+                    true,
+                );
             }
             self.blocked_since = fx.now();
         }
@@ -65,11 +69,11 @@ impl Producer {
     }
 
     /// Reports the result of `count` records.
-    pub(super) fn report(&mut self, event: ProducerEvent, count: usize) {
+    pub(super) fn report(&mut self, event: ProducerEvent, count: usize, is_refused: bool) {
         self.buffered -= count as u64;
         if let Some(transaction) = &mut self.transaction {
             transaction.has_failed_batch |= matches!(event, ProducerEvent::Failed { .. });
         }
-        self.events.push_back(event);
+        self.events.push_back((event, is_refused));
     }
 }

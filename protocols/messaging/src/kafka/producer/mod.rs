@@ -48,7 +48,8 @@ pub struct Producer {
     oldest: LocalTime,
     /// The number of records that are neither acknowledged nor failed.
     buffered: u64,
-    events: VecDeque<ProducerEvent>,
+    /// Each event, and whether it is a failure that certainly wrote nothing.
+    events: VecDeque<(ProducerEvent, bool)>,
     is_closed: bool,
 }
 
@@ -111,7 +112,7 @@ impl Producer {
             buffered: 0,
             events: transactional_id
                 .is_none()
-                .then_some(ProducerEvent::Ready)
+                .then_some((ProducerEvent::Ready, false))
                 .into_iter()
                 .collect(),
             is_closed: false,
@@ -167,6 +168,9 @@ impl Producer {
     }
 
     /// Whether a send waits for metadata or memory, which would block the application's thread.
+    ///
+    /// Not a stable API.
+    #[doc(hidden)]
     pub fn is_blocked(&self) -> bool {
         !self.blocked.is_empty()
     }
@@ -198,6 +202,11 @@ impl Producer {
 
     /// Returns the oldest unread result.
     pub fn next_event(&mut self) -> Option<ProducerEvent> {
+        self.next_result().map(|(event, _)| event)
+    }
+
+    /// Also returns whether the records were refused, so that they cannot be in the log.
+    pub(super) fn next_result(&mut self) -> Option<(ProducerEvent, bool)> {
         self.events.pop_front()
     }
 

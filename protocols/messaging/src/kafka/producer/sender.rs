@@ -220,7 +220,9 @@ impl Producer {
             Ok(offset) => ProducerEvent::Acked { partition, offset, records },
             Err(_) => ProducerEvent::Failed { partition, records },
         };
-        self.report(event, count);
+        // A size limit refuses every attempt, whereas another error may follow one that succeeded.
+        let is_refused = matches!(result, Err(Error::MessageTooLarge | Error::RecordListTooLarge));
+        self.report(event, count, is_refused);
     }
 
     fn queue(&mut self, partition: TopicPartition) -> &mut Accumulator {

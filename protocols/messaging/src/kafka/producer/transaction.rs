@@ -124,7 +124,7 @@ impl Producer {
             transaction.has_sent_commit |= transaction.commits();
             Some(Request::EndTxn { id, producer, commit: transaction.commits() })
         } else {
-            self.events.push_back(transaction.finish());
+            self.events.push_back((transaction.finish(), false));
             None
         }
     }
@@ -139,7 +139,7 @@ impl Producer {
         match (&*call.request, response) {
             (_, Response::Failed(Error::ProducerFenced | Error::InvalidTxnState)) => {
                 fx.count("producers_fenced", 1);
-                self.events.push_back(ProducerEvent::Fenced);
+                self.events.push_back((ProducerEvent::Fenced, false));
                 self.close(fx);
             }
             (_, Response::Failed(Error::UnknownMemberId | Error::IllegalGeneration)) => {
@@ -156,7 +156,7 @@ impl Producer {
             (Request::InitProducerId { .. }, Response::ProducerEpoch(id)) => {
                 transaction.needs_epoch = false;
                 if self.id.replace(*id).is_none() {
-                    self.events.push_back(ProducerEvent::Ready);
+                    self.events.push_back((ProducerEvent::Ready, false));
                 }
             }
             (Request::AddPartitionsToTxn { partitions, .. }, _) => {
@@ -166,7 +166,7 @@ impl Producer {
             (Request::TxnOffsetCommit { .. }, _) => _ = transaction.offsets.pop_front(),
             (Request::EndTxn { .. }, Response::ProducerEpoch(id)) => {
                 self.id = Some(*id);
-                self.events.push_back(transaction.finish());
+                self.events.push_back((transaction.finish(), false));
             }
             _ => unreachable!("the response does not match the request"),
         }

@@ -119,11 +119,17 @@ impl Consumer {
     }
 
     /// Whether the member is between its JoinGroup and its assignment.
+    ///
+    /// Not a stable API.
+    #[doc(hidden)]
     pub fn is_rebalancing(&self) -> bool {
         matches!(self.group.phase, Phase::Joining | Phase::Syncing(_))
     }
 
     /// Whether the member has its assignment and knows of no further rebalance.
+    ///
+    /// Not a stable API.
+    #[doc(hidden)]
     pub fn is_stable(&self) -> bool {
         self.group.phase == Phase::Stable
     }
