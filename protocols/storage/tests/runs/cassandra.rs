@@ -80,10 +80,10 @@ fn staleness_is_inconclusive_without_reads() {
 fn a_periodic_commit_log_qualifies_a_pass() {
     let headline = |sync: &str| {
         let text = format!(
-            "protocol = 'cassandra'\nduration = '18s'\nworkload = {{ rate = '100/s', keys = 50 }}\n\
+            "protocol = 'cassandra'\nduration = '12s'\nworkload = {{ rate = '100/s', keys = 50 }}\n\
              fault = [{{ at = '5s', crash = 'servers', restart_after = '1s' }}]\n\
              [cassandra]\nread_consistency = 'QUORUM'\nwrite_consistency = 'QUORUM'\n\
-             commitlog_sync = '{sync}'"
+             skip_wait_for_gossip_to_settle = true\ncommitlog_sync = '{sync}'"
         );
         run_text(ALL, &text).unwrap().headline()
     };

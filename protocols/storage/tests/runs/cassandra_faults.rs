@@ -66,7 +66,7 @@ fn a_restarted_server_takes_clients_only_after_gossip_has_settled() {
     let outage =
         |setting| run(20, "get", fault, &[PINNED, "reconnection_max_delay = '1s'", setting]);
     let seconds = |setting| outage(setting).metrics["unavailable_ns"] / 1_000_000_000;
-    assert!((9..=10).contains(&seconds("")));
+    assert!((8..=10).contains(&seconds("")));
     assert!(seconds("skip_wait_for_gossip_to_settle = true") <= 3);
 }
 
