@@ -19,6 +19,13 @@ class ExperimentTest(unittest.TestCase):
         path.write_text(head + text)
         return read_experiment(path, PRODUCTS)
 
+    def test_the_stored_scenarios_are_accepted(self):
+        paths = list((Path(__file__).parents[4] / "scenarios/validation/recordings").glob("cassandra-*.toml"))
+        self.assertTrue(paths)
+        for path in paths:
+            with self.subTest(path.name):
+                self.assertEqual(read_experiment(path, PRODUCTS).product, "Cassandra 5.0.9")
+
     def test_settings_reach_the_server_the_table_or_the_driver(self):
         settings = self.read("""
             cassandra.max_hint_window = "1m30s"

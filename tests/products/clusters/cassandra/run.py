@@ -89,6 +89,7 @@ class CassandraRun:
             options = " AND ".join(f"{name} = {value!r}" for name, value in plan.table_options.items())
             name = f"rf{plan.replication_factor}.{table}"
             self._ask("cql", f"CREATE TABLE {name} (k int PRIMARY KEY, v bigint) WITH {options}")
+        self._ask("await-schema")
 
     def _open(self, table: str, plan: Plan, client: str) -> None:
         """client1 is in the datacenter of n1 and can be pinned to that node, client2 to n2, and so on."""

@@ -35,6 +35,11 @@ final class Clients {
     private void execute(String[] words) throws IOException {
         switch (words[0]) {
             case "cql" -> admin.session.execute(words[1]);
+            case "await-schema" -> {
+                if (!admin.session.checkSchemaAgreement()) {
+                    throw new IllegalStateException("the servers disagree about the schema");
+                }
+            }
             case "warm" -> warmUp(words[1], words[2].split(" "));
             case "open" -> {
                 Client client = new Client(words[1]);
