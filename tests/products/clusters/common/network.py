@@ -5,7 +5,7 @@ The namespaces have no names and no route to the outside. They vanish with their
 
 import ctypes
 import os
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from typing import Self
 
 from .errors import Failure
@@ -84,6 +84,17 @@ class Network:
 
     def reconnect(self, host: str) -> None:
         self._filter_all("--delete", host)
+
+    def limit_bandwidth(self, hosts: Collection[str], bits_per_second: int) -> None:
+        """Limits each direction of each link between these hosts."""
+        for host in hosts:
+            lines = ["qdisc add dev eth0 root handle 1: htb"]
+            for number, address in enumerate((self.addresses[peer] for peer in hosts), 1):
+                lines += [
+                    f"class add dev eth0 parent 1: classid 1:{number} htb rate {bits_per_second}bit quantum 65536",
+                    f"filter add dev eth0 parent 1: protocol ip u32 match ip dst {address} flowid 1:{number}",
+                ]
+            run_tool(*self.command(host), find_tool("tc"), "-batch", "-", stdin="\n".join(lines) + "\n")
 
     def _path(self, host: str) -> str:
         return f"/proc/{os.getpid()}/fd/{self._namespaces[host]}"

@@ -36,7 +36,7 @@ class Event(NamedTuple):
     """Something that the schedule did or observed, in seconds since the start of the run."""
 
     at: float
-    # "stop", "exit", "restart", "freeze", "thaw", "healthy" or "rolled"
+    # "power_off", "stop", "exit", "restart", "freeze", "thaw", "healthy" or "rolled"
     kind: str
     node: str
 
@@ -194,6 +194,7 @@ class Schedule:
             if node not in self._powered_off:
                 self._powered_off.add(node)
                 self._sandbox.network.disconnect(node)
+                self._note("power_off", node)
 
     def _end_process(self, node: str, grace: float) -> None:
         if not self._sandbox.is_running(node):

@@ -1,0 +1,1 @@
+"""Runs `hadoop` scenarios on HDFS."""
