@@ -89,6 +89,10 @@ class HdfsCluster:
             self.restart_companion(node)
         self._await(lambda: self.is_healthy(servers.nodes), "the DataNodes and the standby NameNodes")
 
+    def await_replication(self) -> None:
+        """A NameNode avoids busy DataNodes, so some new blocks start with too few replicas."""
+        self._await(lambda: not self.log(self.servers.namenodes[0]).states[-1].under_replicated, "full replication")
+
     def restart(self, node: str) -> None:
         self._starts[node].append(time.monotonic_ns())
         self._mark_log(node)

@@ -34,6 +34,7 @@ class HdfsRun:
         for workspace in self._plans:
             self._ask(processes[:1], f"create {workspace}")
         self._ask(processes, "warm-up s0")
+        self._cluster.await_replication()
         if self._first.bandwidth:
             sandbox.network.limit_bandwidth([*self._first.servers.nodes, *self._first.clients], self._first.bandwidth)
         self._start_up = time.monotonic() - began

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
@@ -18,6 +19,7 @@ import org.apache.hadoop.hdfs.DistributedFileSystem;
 import org.apache.hadoop.hdfs.HdfsConfiguration;
 import org.apache.hadoop.hdfs.client.HdfsDataInputStream;
 import org.apache.hadoop.hdfs.protocol.LocatedBlock;
+import org.apache.hadoop.io.IOUtils;
 
 /** One scenario's folder in HDFS, and the operations on its files. Its settings are in `conf/NAME.xml`. */
 final class Workspace {
@@ -70,13 +72,13 @@ final class Workspace {
     /** Loads and compiles the code of both operations, in the client and in the servers. */
     void warmUp() throws IOException, InterruptedException {
         try (DistributedFileSystem system = connect("warm-up")) {
-            Path path = new Path("/" + name + "/warm-up");
-            system.create(path).close();
             for (int round = 0; round < WARM_UP_ROUNDS; round++) {
+                Path path = new Path("/warm-up/" + UUID.randomUUID());
+                system.create(path).close();
                 append(system, path, BUFFER_BYTES, 0);
                 read(system, path);
+                system.delete(path, false);
             }
-            system.delete(path, false);
         }
     }
 
@@ -119,7 +121,8 @@ final class Workspace {
         if (sync.equals("hsync")) {
             flags.add(CreateFlag.SYNC_BLOCK);
         }
-        try (FSDataOutputStream output = system.append(path, flags, BUFFER_BYTES, null)) {
+        FSDataOutputStream output = system.append(path, flags, BUFFER_BYTES, null);
+        try {
             for (int part = 0; part < writes; part++) {
                 Thread.sleep(part == 0 ? 0 : pauseMs);
                 write(output, bytes * (part + 1) / writes - bytes * part / writes);
@@ -129,7 +132,12 @@ final class Workspace {
                     output.hflush();
                 }
             }
+        } catch (IOException error) {
+            // `close` can throw the same exception again, which try-with-resources cannot suppress.
+            IOUtils.closeStream(output);
+            throw error;
         }
+        output.close();
     }
 
     private static void write(OutputStream output, long bytes) throws IOException {
