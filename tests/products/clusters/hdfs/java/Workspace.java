@@ -75,6 +75,7 @@ final class Workspace {
             for (int round = 0; round < WARM_UP_ROUNDS; round++) {
                 Path path = new Path("/warm-up/" + UUID.randomUUID());
                 system.create(path).close();
+                read(system, path);
                 append(system, path, BUFFER_BYTES, 0);
                 read(system, path);
                 system.delete(path, false);
@@ -102,8 +103,8 @@ final class Workspace {
     /** Reads the last block, if the file has one. */
     private static void read(DistributedFileSystem system, Path path) throws IOException {
         try (HdfsDataInputStream input = (HdfsDataInputStream) system.open(path)) {
-            List<LocatedBlock> blocks = input.getAllBlocks();
-            if (!blocks.isEmpty()) {
+            if (input.getVisibleLength() > 0) {
+                List<LocatedBlock> blocks = input.getAllBlocks();
                 input.seek(blocks.get(blocks.size() - 1).getStartOffset());
                 input.transferTo(OutputStream.nullOutputStream());
             }
