@@ -61,8 +61,9 @@ and the report names the missing quorum. More than a million messages in flight 
 | SIGSTOP, a garbage collection pause | `freeze` | Kept | Open connections without replies | Runs |
 | A suspended virtual machine whose clock does not catch up | `pause` | Kept | The same | Stops |
 
-`kafka`, `dataflow` and `pipeline` hand over on SIGTERM. They, `raft` and `akka` report their health to a rolling restart. Other
-protocols exit at once and count as healthy when they start, so give them time with `wait`.
+`kafka`, `dataflow`, `pipeline`, `cassandra`, `consul`, `akka` and Chord hand over on SIGTERM, and so can the clients of `hadoop`,
+`zookeeper` and `message-queue`. These, except the queue, and `raft` report their health to a rolling restart. Other protocols exit at
+once and count as healthy when they start, so give them time with `wait`.
 
 `metric.crashes` includes kills, and `metric.pauses` includes freezes. `metric.stops` counts the processes
 that `stop` and `rolling_restart` hit, and `metric.stops_forced` those that outlasted their grace period.
