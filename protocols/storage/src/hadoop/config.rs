@@ -486,7 +486,8 @@ impl protocol::Config for Config {
     fn longest_wait(&self) -> Span {
         let namenode = self.ipc_timeout(self.rpc_timeout_ms).max(millis(self.connect_timeout_ms));
         let backoff = millis(self.max_backoff_ms) * 3 + millis(self.safe_mode_ms);
-        let pipeline = self.pipeline_timeout(self.replication as usize) * self.replication.into();
+        // A writer waits for its pipeline, and then for the copy to a replacement.
+        let pipeline = self.pipeline_timeout(self.replication as usize) + self.pipeline_timeout(2);
         namenode + backoff + pipeline + millis(self.pause_ms) * self.writes.into()
     }
 

@@ -74,6 +74,8 @@ pub(crate) enum Message {
         version: Version,
         transfers: usize,
     },
+    /// The NameNode has restarted, or had declared this DataNode dead.
+    Register,
     RequestReport,
     BlockReport(Version, Vec<Block>),
     IncrementalReport(Version, Block),
@@ -196,6 +198,7 @@ kinds!(Message {
     TailEdits,
     Edits,
     OutOfSync,
+    Register,
 });
 
 impl protocol::Message for Message {
@@ -244,6 +247,7 @@ pub(crate) enum Timer {
     Computed(u64),
     Schedule,
     Reconnect(NodeId),
+    BlockReport(NodeId),
     WriteBack,
     PipelineHeartbeat(u64),
     NextWrite(u64),
@@ -273,6 +277,7 @@ kinds!(Timer {
     Computed,
     Schedule,
     Reconnect,
+    BlockReport,
     WriteBack,
     PipelineHeartbeat,
     NextWrite,

@@ -226,7 +226,7 @@ impl Protocol for Hadoop {
 
     fn is_healthy(&self) -> bool {
         match self {
-            Self::DataNode(datanode, _) => datanode.is_registered,
+            Self::DataNode(datanode, _) => datanode.is_registered(),
             Self::NameNode(namenode) => !namenode.is_in_safe_mode(),
             Self::JournalNode(journalnode) => journalnode.has_segment,
             Self::Master(_) | Self::Client(_) => true,

@@ -94,7 +94,9 @@ impl BlockManager {
         match *message {
             Message::Heartbeat { version, .. } => {
                 node.last_heartbeat = fx.now();
-                if !node.is_live || version > node.version {
+                if !node.is_live {
+                    fx.send(from, Message::Register);
+                } else if version > node.version {
                     fx.send(from, Message::RequestReport);
                 }
             }
@@ -178,7 +180,7 @@ impl BlockManager {
 
     /// Whether every DataNode that is running has had the time to report since the restart.
     pub(super) fn has_waited_for_reports(&self, fx: &Fx<'_>) -> bool {
-        let wait = millis(fx.config().safe_mode_ms).max(secs(fx.config().heartbeat_s) * 2);
+        let wait = millis(fx.config().safe_mode_ms).max(secs(fx.config().heartbeat_s) * 3);
         fx.now() >= self.started + wait
     }
 

@@ -31,8 +31,10 @@ pub(crate) struct DataNode {
     pub(crate) replicas: Replicas,
     pipelines: Pipelines,
     transfers: Vec<Transfer>,
-    /// Whether a NameNode has been sent this process's replicas.
-    pub(crate) is_registered: bool,
+    /// The NameNodes that have been sent this process's replicas.
+    registered: Vec<NodeId>,
+    /// Those of them that will be sent another report.
+    registering: Vec<NodeId>,
 }
 
 impl DataNode {
@@ -42,15 +44,16 @@ impl DataNode {
         namenodes: Vec<NodeId>,
         fx: &mut Fx<'_>,
     ) -> DataNode {
-        let is_registered = fx.incarnation() == 0;
-        let latest = if is_registered { secs(fx.config().heartbeat_s) } else { Span::ZERO };
+        let is_running = fx.incarnation() == 0;
+        let latest = if is_running { secs(fx.config().heartbeat_s) } else { Span::ZERO };
         fx.arm(Timer::Heartbeat, Span::ZERO..latest);
         DataNode {
+            registered: if is_running { namenodes.clone() } else { Vec::new() },
             disk: Disk::default(),
             replicas: Replicas::new(disk, layout, namenodes, fx),
             pipelines: Pipelines::default(),
             transfers: Vec::new(),
-            is_registered,
+            registering: Vec::new(),
         }
     }
 
@@ -63,6 +66,7 @@ impl DataNode {
                 fx.arm(Timer::Heartbeat, secs(fx.config().heartbeat_s));
             }
             Input::Timer(Timer::Reconnect(namenode)) => fx.send(namenode, self.heartbeat()),
+            Input::Timer(Timer::BlockReport(namenode)) => self.report(namenode, fx),
             Input::Timer(Timer::Disk) => self.disk.send_due(fx),
             Input::Timer(Timer::Streaming) => self.disk.report_progress(fx),
             Input::Timer(Timer::WriteBack) => self.replicas.write_back(fx),
@@ -78,6 +82,26 @@ impl DataNode {
     pub(crate) fn connection_failed(&mut self, peer: NodeId, fx: &mut Fx<'_>) {
         self.pipelines.connection_failed(peer, fx);
         self.end_transfers(peer, None, fx);
+    }
+
+    pub(crate) fn is_registered(&self) -> bool {
+        !self.registered.is_empty()
+    }
+
+    /// Another thread registers, so the block report waits until the heartbeat thread wakes up.
+    fn register_again(&mut self, namenode: NodeId, fx: &mut Fx<'_>) {
+        if !self.registering.contains(&namenode) {
+            self.registering.push(namenode);
+            fx.arm(Timer::BlockReport(namenode), secs(fx.config().heartbeat_s));
+        }
+    }
+
+    fn report(&mut self, namenode: NodeId, fx: &mut Fx<'_>) {
+        self.replicas.report_all(namenode, fx);
+        self.registering.retain(|other| *other != namenode);
+        if !self.registered.contains(&namenode) {
+            self.registered.push(namenode);
+        }
     }
 
     fn heartbeat(&self) -> Message {
@@ -137,10 +161,8 @@ impl DataNode {
                 self.replicas.report(block.id, fx);
                 send_stored(from, Message::ReplicaFenced(fenced), fx);
             }
-            Message::RequestReport => {
-                self.replicas.report_all(from, fx);
-                self.is_registered = true;
-            }
+            Message::Register if self.registered.contains(&from) => self.register_again(from, fx),
+            Message::Register | Message::RequestReport => self.report(from, fx),
             _ => self.pipelines.receive(from, message, (&mut self.replicas, &mut self.disk), fx),
         }
     }
