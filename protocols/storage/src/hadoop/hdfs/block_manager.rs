@@ -9,7 +9,7 @@ use rehearsal_sim::time::{LocalTime, Span};
 use super::edit_log::EditLog;
 use super::namespace::Namespace;
 use super::placement::Layout;
-use super::{Block, BlockId, Version, grow};
+use super::{Block, BlockId, Version, grow, pick_index};
 use crate::hadoop::bugs::Bug;
 use crate::hadoop::config::{millis, secs};
 use crate::hadoop::{Event, Fx, Message, Timer};
@@ -313,7 +313,7 @@ impl BlockManager {
         if sources.is_empty() {
             return;
         }
-        let source = sources[fx.pick(sources.len() as u64) as usize];
+        let source = sources[pick_index(sources.len(), fx)];
         let holders = chosen.len();
         chosen.extend(self.pending.get(&block.id).iter().flat_map(|pending| &pending.targets));
         let expected = chosen.len();

@@ -146,11 +146,12 @@ impl Election {
     /// All JournalNodes prefer the same candidate. After a split vote, they choose at random.
     fn grant(&mut self, is_split: bool, fx: &mut Fx<'_>) {
         self.sessions.retain(|s| fx.now().since(s.renewed) < fx.config().session_timeout());
-        let shift = if is_split { fx.pick(u64::MAX) as u32 } else { 0 };
-        let count = fx.all(Role::NameNode).count() as u32;
+        let count = fx.all(Role::NameNode).count() as u64;
+        let first = fx.all(Role::NameNode).next().map_or(0, |node| u64::from(node.0));
+        let shift = if is_split { fx.pick(count) } else { 0 };
         let candidates =
             self.sessions.iter().filter(|s| s.has_lock || fx.now() >= self.reserved_until);
-        let best = candidates.min_by_key(|s| (!s.has_lock, s.node.0.wrapping_add(shift) % count));
+        let best = candidates.min_by_key(|s| (!s.has_lock, (u64::from(s.node.0) - first + shift) % count));
         self.holder = best.map(|session| session.node);
         if let Some(holder) = self.holder {
             self.is_unhealthy = false;

@@ -131,6 +131,15 @@ pub(crate) enum Response {
     Failed,
 }
 
+/// A random index into a list of this length.
+fn pick_index(length: usize, fx: &mut Fx<'_>) -> usize {
+    usize::try_from(fx.pick(length as u64)).unwrap_or(0)
+}
+
+fn count<T>(list: &[T]) -> u32 {
+    u32::try_from(list.len()).unwrap_or(u32::MAX)
+}
+
 /// The entry of a table that is indexed by block ID and grows on demand.
 pub(super) fn grow<T: Default>(table: &mut Vec<T>, id: BlockId) -> &mut T {
     table.resize_with(table.len().max(id as usize + 1), T::default);

@@ -10,7 +10,7 @@ use super::edit_log::EditLog;
 use super::failover::FailoverController;
 use super::namespace::{Edit, Namespace};
 use super::placement::Layout;
-use super::{Block, LEASE_SOFT_LIMIT, Request, Response, WriteCall};
+use super::{Block, LEASE_SOFT_LIMIT, Request, Response, WriteCall, count};
 use crate::hadoop::bugs::Bug;
 use crate::hadoop::config::{millis, secs};
 use crate::hadoop::{Fx, Hadoop, Message, Role, Timer};
@@ -322,7 +322,7 @@ impl NameNode {
                 if nodes.is_empty() {
                     return Response::Failed;
                 }
-                let (id, stamp) = (self.namespace.blocks.len() as u32, self.namespace.stamp + 1);
+                let (id, stamp) = (count(&self.namespace.blocks), self.namespace.stamp + 1);
                 let block = Block { id, stamp, bytes: 0 };
                 self.edit(Edit::SetPipeline { file, block, nodes: nodes.clone() }, fx);
                 Response::Pipeline(block, nodes)

@@ -5,7 +5,7 @@ use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::Span;
 
 use crate::hadoop::config::millis;
-use crate::hadoop::hdfs::Response;
+use crate::hadoop::hdfs::{Response, pick_index};
 use crate::hadoop::hdfs::ipc::{Caller, Connection, Failure, jitter};
 use crate::hadoop::{Fx, Hadoop, Message, Timer};
 
@@ -41,7 +41,7 @@ impl Proxy {
     pub(super) fn new(mut namenodes: Vec<NodeId>, fx: &mut Fx<'_>) -> Proxy {
         let shuffled = if fx.config().random_order { namenodes.len() } else { 0 };
         for last in 1..shuffled {
-            namenodes.swap(last, fx.pick(last as u64 + 1) as usize);
+            namenodes.swap(last, pick_index(last + 1, fx));
         }
         let caller = if namenodes.len() > 1 { Caller::FailoverProxy } else { Caller::Client };
         let connections = namenodes.into_iter().map(|peer| Connection::new(peer, caller)).collect();

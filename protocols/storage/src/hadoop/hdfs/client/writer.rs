@@ -8,7 +8,7 @@ use rehearsal_sim::time::Span;
 use super::sockets::Sockets;
 use super::{Next, Signal};
 use crate::hadoop::config::{Flush, ReplacePolicy, millis};
-use crate::hadoop::hdfs::{Block, Packet, Part, Request, Response, WriteCall};
+use crate::hadoop::hdfs::{Block, Packet, Part, Request, Response, WriteCall, count};
 use crate::hadoop::{Event, Fx, Message, Timer, plot_transfer};
 
 /// `dfs.client-write-packet-size`
@@ -234,7 +234,7 @@ impl Writer {
         let pending = u32::try_from(self.unacknowledged).unwrap_or(u32::MAX).min(room);
         let size = PACKET_BYTES.max(fx.config().block_size.div_ceil(MAX_MESSAGES_PER_BLOCK));
         // Each node forwards whole messages, so the window must have room for one on every link.
-        let window = (WINDOW_PACKETS * PACKET_BYTES).max(size * (self.nodes.len() as u32 + 2));
+        let window = (WINDOW_PACKETS * PACKET_BYTES).max(size * (count(&self.nodes) + 2));
         let end = self.block.bytes + pending;
         while self.sent < end && self.sent - self.block.bytes + size <= window {
             self.send(Part::Data, size.min(end - self.sent), fx);
@@ -325,7 +325,7 @@ impl Writer {
 
     /// Continues the block under a new stamp, after adding a node if the policy demands one.
     fn recover(&mut self, fx: &Fx<'_>) -> Next {
-        let (config, nodes) = (fx.config(), self.nodes.len() as u32);
+        let (config, nodes) = (fx.config(), count(&self.nodes));
         let is_needed = match config.replace_policy {
             ReplacePolicy::Never => false,
             ReplacePolicy::Always => true,
