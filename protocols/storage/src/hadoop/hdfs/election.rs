@@ -70,9 +70,9 @@ impl Election {
                 if self.holder == Some(from) =>
             {
                 if has_timed_out {
-                    self.release(fx)
+                    self.release(fx);
                 } else {
-                    self.await_health_check(fx)
+                    self.await_health_check(fx);
                 }
             }
             Input::Timer(Timer::SessionExpiry) => self.release(fx),
@@ -93,9 +93,9 @@ impl Election {
         match event {
             ConnectionEvent::Established if is_holder && self.is_probing => {
                 if self.is_unhealthy {
-                    self.release(fx)
+                    self.release(fx);
                 } else {
-                    self.renew(fx)
+                    self.renew(fx);
                 }
             }
             ConnectionEvent::Reset | ConnectionEvent::Refused => {
@@ -151,7 +151,8 @@ impl Election {
         let shift = if is_split { fx.pick(count) } else { 0 };
         let candidates =
             self.sessions.iter().filter(|s| s.has_lock || fx.now() >= self.reserved_until);
-        let best = candidates.min_by_key(|s| (!s.has_lock, (u64::from(s.node.0) - first + shift) % count));
+        let best =
+            candidates.min_by_key(|s| (!s.has_lock, (u64::from(s.node.0) - first + shift) % count));
         self.holder = best.map(|session| session.node);
         if let Some(holder) = self.holder {
             self.is_unhealthy = false;

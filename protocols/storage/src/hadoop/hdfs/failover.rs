@@ -79,7 +79,7 @@ impl FailoverController {
             (Input::Timer(Timer::HealthCheck), State::Standby) => {}
             (Input::Timer(Timer::HealthCheck), _) => self.check_health(fx),
             (Input::Timer(Timer::Fencing), &mut State::SshFence(old)) => {
-                self.fall_back(old, log, fx)
+                self.fall_back(old, log, fx);
             }
             (Input::Timer(Timer::Fencing), &mut State::FencingFailed(old)) => self.fence(old, fx),
             (&Input::Refused { to, .. }, &mut State::SshFence(old)) if to == old => {
@@ -87,8 +87,8 @@ impl FailoverController {
             }
             (&Input::Message { from, ref body }, _) => self.receive(from, body, log, fx),
             (_, State::GracefulFence(connection)) => {
+                let old = connection.peer;
                 if connection.step(input, fx).is_some() {
-                    let old = connection.peer;
                     self.force(old, log, fx);
                 }
             }

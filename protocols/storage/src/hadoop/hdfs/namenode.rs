@@ -125,7 +125,7 @@ impl NameNode {
             Message::Request { op, ref request } => match self.serve(from, request, fx) {
                 // Reads bypass the journal, so fencing does not stop them.
                 response @ Response::Located { .. } => {
-                    fx.send(from, Message::Response { op, response })
+                    fx.send(from, Message::Response { op, response });
                 }
                 response => self.log.send(from, Message::Response { op, response }, fx),
             },

@@ -16,9 +16,9 @@ const WRITE_BACK_DELAY: Span = Span::secs(30);
 /// Sends a message that depends on stored replicas. Only `hsync` makes it wait for the disk.
 pub(super) fn send_stored(to: NodeId, message: Message, fx: &mut Fx<'_>) {
     if fx.config().sync == Flush::Hsync {
-        fx.send_synced(to, message)
+        fx.send_synced(to, message);
     } else {
-        fx.send(to, message)
+        fx.send(to, message);
     }
 }
 

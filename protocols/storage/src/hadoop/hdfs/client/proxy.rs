@@ -5,8 +5,8 @@ use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::Span;
 
 use crate::hadoop::config::millis;
-use crate::hadoop::hdfs::{Response, pick_index};
 use crate::hadoop::hdfs::ipc::{Caller, Connection, Failure, jitter};
+use crate::hadoop::hdfs::{Response, pick_index};
 use crate::hadoop::{Fx, Hadoop, Message, Timer};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,12 +73,13 @@ impl Proxy {
     pub(super) fn step(&mut self, input: &Input<Hadoop>, fx: &mut Fx<'_>) {
         match *input {
             Input::Message { from, body: Message::Response { op, ref response } } => {
-                if self.connections.iter_mut().any(|c| c.peer == from && c.answer(op, fx)) {
-                    match response {
-                        Response::Standby => self.retry(op, Error::NotActive, fx),
-                        Response::SafeMode => self.retry(op, Error::SafeMode, fx),
-                        _ => self.end(op, response.clone()),
-                    }
+                let is_pending =
+                    self.connections.iter_mut().any(|c| c.peer == from && c.answer(op, fx));
+                match response {
+                    _ if !is_pending => {}
+                    Response::Standby => self.retry(op, Error::NotActive, fx),
+                    Response::SafeMode => self.retry(op, Error::SafeMode, fx),
+                    _ => self.end(op, response.clone()),
                 }
             }
             Input::Timer(Timer::Retry(id)) => self.attempt(id, fx),
