@@ -31,6 +31,7 @@ use rehearsal_sim::effects::Effects;
 use rehearsal_sim::protocol::{
     self, Boot, ConnectionEvent, Input, NodeId, Probe, Protocol, Reach, RoleInfo, Standing,
 };
+use rehearsal_sim::time::Span;
 use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
 use rehearsal_sim::{declare, kinds};
@@ -41,6 +42,10 @@ use self::server::Server;
 use self::store::Store;
 
 type Fx<'a> = Effects<'a, ZooKeeper>;
+
+/// An exiting JVM halts its threads, and waits this long for those that are blocked on sockets
+/// (`VM_Exit::wait_for_threads_in_native_to_block`).
+const JVM_EXIT_WAIT: Span = Span::millis(300);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Role {
@@ -74,6 +79,7 @@ pub(crate) enum Timer {
     CleanUp,
     FollowerTimeout(NodeId),
     LogFlushed,
+    Exit,
 }
 kinds!(Timer {
     ResendVote,
@@ -89,6 +95,7 @@ kinds!(Timer {
     CleanUp,
     FollowerTimeout,
     LogFlushed,
+    Exit,
 });
 
 #[derive(Clone, Copy, Debug)]
@@ -136,6 +143,8 @@ pub(crate) enum ZooKeeper {
     Client(Client),
     Contender(Contender),
     Store(Store),
+    /// The process has received SIGTERM. Its sockets are open, but it does not respond.
+    Exiting,
 }
 
 impl Protocol for ZooKeeper {
@@ -205,6 +214,8 @@ impl Protocol for ZooKeeper {
     fn step(&mut self, input: Input<Self>, fx: &mut Fx<'_>) {
         match (self, input) {
             (_, Input::WriteFailed { .. }) => fx.exit("a disk write failed"),
+            (Self::Exiting, Input::Timer(Timer::Exit)) => fx.exit("SIGTERM"),
+            (Self::Exiting, _) => {}
             (Self::Server(server), input) => server.step(input, fx),
             (Self::Client(client), input) => client.step(input, fx),
             (Self::Contender(contender), input) => contender.step(input, fx),
@@ -220,16 +231,21 @@ impl Protocol for ZooKeeper {
             Self::Server(server) => server.connected(peer, fx),
             Self::Client(client) => client.session.accepted(peer, fx),
             Self::Contender(contender) => contender.session.accepted(peer, fx),
-            Self::Store(_) => {}
+            Self::Store(_) | Self::Exiting => {}
         }
     }
 
     /// A server has no shutdown hook, so a leader does not hand over.
     fn stop(&mut self, fx: &mut Fx<'_>) {
+        let closes = fx.config().close_on_stop;
         match self {
-            Self::Client(client) => client.session.stop(fx),
-            Self::Contender(contender) => contender.stop(fx),
-            Self::Server(_) | Self::Store(_) => fx.exit("SIGTERM"),
+            Self::Client(client) if closes => client.session.close(fx),
+            Self::Contender(contender) if closes => contender.close(fx),
+            Self::Store(_) => fx.exit("SIGTERM"),
+            _ => {
+                *self = Self::Exiting;
+                fx.arm(Timer::Exit, JVM_EXIT_WAIT);
+            }
         }
     }
 
@@ -239,6 +255,7 @@ impl Protocol for ZooKeeper {
             Self::Client(client) => client.session.is_connected(),
             Self::Contender(contender) => contender.session.is_connected(),
             Self::Store(_) => true,
+            Self::Exiting => false,
         }
     }
 
@@ -246,7 +263,7 @@ impl Protocol for ZooKeeper {
         match self {
             Self::Server(server) => server.status(),
             Self::Contender(contender) => contender.status(),
-            Self::Client(_) | Self::Store(_) => Standing::NONE,
+            Self::Client(_) | Self::Store(_) | Self::Exiting => Standing::NONE,
         }
     }
 
@@ -256,6 +273,7 @@ impl Protocol for ZooKeeper {
             Self::Client(client) => client.view(view),
             Self::Contender(contender) => contender.view(view),
             Self::Store(store) => store.view(view),
+            Self::Exiting => {}
         }
     }
 

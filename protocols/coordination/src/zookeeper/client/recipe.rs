@@ -64,9 +64,9 @@ impl Contender {
         }
     }
 
-    pub(crate) fn stop(&mut self, fx: &mut Fx<'_>) {
+    pub(crate) fn close(&mut self, fx: &mut Fx<'_>) {
         self.state = State::Creating;
-        self.session.stop(fx);
+        self.session.close(fx);
     }
 
     fn on_event(&mut self, event: SessionEvent, fx: &mut Fx<'_>) {

@@ -99,14 +99,10 @@ impl Session {
         self.send(Request::Query(query), None, fx);
     }
 
-    /// Handles SIGTERM. `close` waits for the current connection attempt, but not for another.
-    pub(crate) fn stop(&mut self, fx: &mut Fx<'_>) {
+    /// Closes the session and exits. This waits for the current connection attempt, but not for another.
+    pub(crate) fn close(&mut self, fx: &mut Fx<'_>) {
         self.is_closing = true;
-        if fx.config().close_on_stop {
-            self.send(Request::Update(Update::CloseSession), None, fx);
-        } else {
-            fx.exit("SIGTERM");
-        }
+        self.send(Request::Update(Update::CloseSession), None, fx);
     }
 
     pub(super) fn step(
@@ -168,7 +164,7 @@ impl Session {
                 self.hosts.established();
                 self.keep_alive(fx);
                 if self.is_closing {
-                    self.stop(fx);
+                    self.close(fx);
                 }
                 SessionEvent::Connected
             }
