@@ -1,6 +1,7 @@
 //! Comparisons with HAProxy, nginx, etcd, ZooKeeper, Kafka and Flink.
 
 mod balancing;
+mod consul;
 mod dataflow;
 mod differential;
 mod etcd;
