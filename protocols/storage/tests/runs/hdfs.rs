@@ -79,6 +79,15 @@ fn a_flushed_write_replaces_a_failed_datanode() {
 }
 
 #[test]
+fn a_write_survives_lost_datagrams() {
+    let settings = format!("{SLOW_APPEND}network.connections = false");
+    for kind in ["Packet", "PacketAck"] {
+        let fault = format!("{{ at = '2s', for = '2s', loss = 1, messages = '{kind}' }}");
+        assert_eq!(run(&settings, &fault).operations.ok, 1, "{kind}");
+    }
+}
+
+#[test]
 fn a_client_closes_its_file_when_it_stops() {
     for (action, recoveries) in [("stop", 0), ("kill", 1)] {
         let settings = format!("{SLOW_APPEND}hadoop.dfs.namenode.lease-hard-limit-sec = 40");

@@ -26,6 +26,8 @@ struct Stream {
     on_disk: u32,
     /// The end of each unacknowledged packet, and when the disk has written it.
     writes: VecDeque<(u32, LocalTime)>,
+    /// When the disk has written all acknowledged packets.
+    written: LocalTime,
     last_packet: LocalTime,
     /// Whether the setup or the last packet is unacknowledged, so that no heartbeat follows.
     is_waiting: bool,
@@ -63,6 +65,7 @@ impl Pipelines {
                     timeout: fx.config().pipeline_timeout(downstream.len()),
                     on_disk: old.bytes,
                     writes: VecDeque::new(),
+                    written: fx.now(),
                     last_packet: fx.now(),
                     is_waiting: true,
                 };
@@ -116,15 +119,14 @@ impl Pipelines {
         }
         (stream.last_packet, stream.is_waiting) = (fx.now(), part == Part::Last);
         match part {
-            Part::Data if block.bytes <= stream.block.bytes => return, // A duplicate.
-            Part::Data => {
+            Part::Data if block.bytes > stream.block.bytes => {
                 let new = block.bytes.saturating_sub(stream.block.bytes.max(stream.on_disk));
                 stream.writes.push_back((block.bytes, disk.reserve_write(new.into(), fx)));
                 stream.block = block;
                 replicas.store(block, fx);
             }
             Part::Last => replicas.report(block.id, fx),
-            Part::Setup | Part::Heartbeat => {}
+            Part::Setup | Part::Data | Part::Heartbeat => {}
         }
         match stream.downstream {
             Some(next) => fx.send(next, Message::Packet(packet)),
@@ -138,7 +140,9 @@ impl Pipelines {
         let mut due = fx.now();
         if part == Part::Data {
             let count = stream.writes.partition_point(|(end, _)| *end <= block.bytes);
-            due = stream.writes.drain(..count).map(|(_, written)| written).fold(due, Ord::max);
+            let times = stream.writes.drain(..count).map(|(_, written)| written);
+            stream.written = times.fold(stream.written, Ord::max);
+            due = due.max(stream.written);
         }
         disk.send_at(
             due,

@@ -102,6 +102,10 @@ impl Writer {
                 self.send_packets(fx)
             }
             (Signal::Timer(Timer::PipelineHeartbeat(_)), Stage::Streaming) => {
+                // Packets are cumulative, so this makes up for one that a datagram network lost.
+                if self.sent > self.block.bytes {
+                    self.send(Part::Data, 0, fx);
+                }
                 self.send(Part::Heartbeat, 0, fx);
                 self.schedule_heartbeat(fx);
                 Next::Wait
