@@ -173,9 +173,9 @@ impl Server {
         if self.spread_commit(&request, committed, fx) {
             // Without any latency, a commit that is always lost would stop the clock.
             if fx.now() == prepared_at {
-                self.back_off(request, fx)
+                self.back_off(request, fx);
             } else {
-                self.prepare(request, fx)
+                self.prepare(request, fx);
             }
         } else if !request.operation.is_read() || is_round_skipped(Reply::Value(0), fx) {
             self.start_phase(request, Phase::Read, level, fx);

@@ -72,7 +72,8 @@ impl Client {
             Input::Message { from, body } => self.on_message(from, &body, fx),
             Input::Timer(Timer::ClientTimeout(call)) => self.on_timeout(call, fx),
             Input::Timer(Timer::Connection(node)) => {
-                if !self.pools[node.index()].on_timer(fx) {
+                let is_alive = self.pools[node.index()].on_timer(fx);
+                if !is_alive {
                     self.on_loss(node, true, fx);
                 }
             }
