@@ -6,6 +6,7 @@
 mod file;
 mod redact;
 mod secret;
+#[cfg(feature = "full")]
 mod yaml;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -191,14 +192,18 @@ impl Expander<'_> {
         let unreadable = |cause: String| diagnose::unreadable(Some(site.clone()), name, &cause);
         let text =
             text::decode_lossy(&found.bytes).map_err(|error| unreadable(error.to_string()))?;
-        if key == FILES && yaml::is_nested(name, &text) {
+        if key == FILES && is_nested_yaml(name, &text) {
             let message = format!("`{name}` is nested YAML, which `{FILES}` does not read");
             let help = format!("write `{YAML} = \"{name}\"`");
             self.findings.push(Finding::warning(site.clone(), message).help(help));
         }
-        let text =
-            if key == YAML { yaml::flatten(&text).map_err(unreadable)? } else { text.to_string() };
-        let properties = file::parse(&text).map_err(unreadable)?;
+        let properties = match key {
+            FILES => file::parse(&text).map_err(unreadable)?,
+            #[cfg(feature = "full")]
+            _ => yaml::parse(&text).map_err(unreadable)?,
+            #[cfg(not(feature = "full"))]
+            _ => return Err(unreadable("YAML needs the feature `full`".to_owned())),
+        };
         if properties.is_empty() {
             self.findings.push(Finding::warning(site.clone(), format!("`{name}` has no settings")));
         }
@@ -282,13 +287,26 @@ fn rounded_up(text: &str) -> Option<(u64, bool)> {
 fn redacted(properties: &[Property], schema: &Value) -> (String, Vec<usize>) {
     let (mut text, mut starts, mut lines) = (String::new(), Vec::new(), 0);
     for Property { line, name, value } in properties {
-        text += &"\n".repeat(line - lines);
+        // A YAML line can hold several settings.
+        text += &if *line == lines && !text.is_empty() {
+            " ".into()
+        } else {
+            "\n".repeat(line - lines)
+        };
         lines = *line;
         starts.push(text.len());
         let shown = if field(name, schema).is_some() { value } else { "..." };
         text += &format!("{name}={}", shown.replace('\n', " "));
     }
     (text, starts)
+}
+
+/// Whether a file has the name of a YAML file, and a key that is indented below another.
+fn is_nested_yaml(name: &str, text: &str) -> bool {
+    let is_child = |line: &str| {
+        line.starts_with(' ') && line.contains(':') && !line.trim_start().starts_with(['#', '-'])
+    };
+    matches!(name.rsplit_once('.'), Some((_, "yaml" | "yml"))) && text.lines().any(is_child)
 }
 
 /// How a warning refers to a property. A wrapped password or key parses as a name, so only its line is given.
