@@ -114,7 +114,14 @@ fn integer_ranges_match_what_protocols_accept() {
             };
             let cases = [(min - 1, false), (min, true), (max.unwrap_or(u32::MAX.into()), true)];
             for (value, is_valid) in cases.into_iter().chain(max.map(|max| (max + 1, false))) {
-                let request = Request { set: &[format!("{key}={value}")], ..Request::of("a.toml") };
+                let mut set = vec![format!("{key}={value}")];
+                if is_valid && key.ends_with("SessionTimeout") {
+                    // The minimum must not exceed the maximum.
+                    set = ["min", "max"]
+                        .map(|end| format!("zookeeper.{end}SessionTimeout={value}"))
+                        .into();
+                }
+                let request = Request { set: &set, ..Request::of("a.toml") };
                 let error = match load_text(text.as_bytes(), &request, CATALOG) {
                     Err(report) => Some(report.to_string()),
                     // A key that a release ignored cannot become an error.

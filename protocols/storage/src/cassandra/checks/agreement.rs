@@ -1,7 +1,7 @@
 //! Checks that the proposals chosen for a key form one chain in ballot order.
 
 use rehearsal_protocols_common::ballot::Ballot;
-use rehearsal_sim::invariant::{Breach, EventRef, Monitor, Note};
+use rehearsal_sim::invariant::{Breach, EventRef, Evidence, Monitor, Note};
 
 use super::{Cell, Event, KeyMap, violation};
 
@@ -11,6 +11,7 @@ pub(super) struct Agreement {
     chains: KeyMap<Vec<(Ballot, Cell, Cell, EventRef)>>,
     /// Whether a server may have lost promises from a periodic commit log.
     is_excused: bool,
+    checked: u64,
     cited: Vec<EventRef>,
 }
 
@@ -27,6 +28,7 @@ impl Monitor<Event> for Agreement {
         if self.is_excused {
             return Ok(());
         }
+        self.checked += 1;
         let chain = self.chains.entry(key);
         let index = chain.partition_point(|(other, ..)| *other <= ballot);
         chain.insert(index, (ballot, base, proposal, note.reference()));
@@ -41,6 +43,10 @@ impl Monitor<Event> for Agreement {
             }
         }
         Ok(())
+    }
+
+    fn examined(&self) -> Option<Evidence> {
+        Some(Evidence::new(self.checked, "decisions"))
     }
 
     fn cited_events(&self) -> Vec<EventRef> {
