@@ -197,6 +197,11 @@ impl Causes {
         self.harm.extend(self.latest.map(|row| (id, row)));
     }
 
+    /// The next rows are effects of a node's crash, or of the latest row if it has restarted since.
+    pub(crate) fn follow_crash(&mut self, id: NodeId) {
+        self.now = self.harm.get(&id).copied().or(self.latest);
+    }
+
     /// A node boots: because of what triggered that, or of its crash.
     pub(crate) fn boots(&mut self, id: NodeId) {
         let crash = self.harm.remove(&id);

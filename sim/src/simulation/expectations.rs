@@ -258,7 +258,7 @@ impl<'a> dyn Engine<'a> + '_ {
             None
         } else if WORLD_METRICS.contains(&name) {
             let no_failover = name == "failover_ns" && (needs_sample || self.no_process_died());
-            no_failover.then_some("no failover occurred").or_else(|| self.why_idle(name))
+            no_failover.then_some("no failover followed a crash").or_else(|| self.why_idle(name))
         } else if needs_sample && name.strip_suffix("_max").is_some_and(is_unset) {
             Some("the gauge was never set")
         } else if self.lacks_sample(name, needs_sample, run) {

@@ -3,7 +3,7 @@
 use super::Struck;
 use crate::plan::Target;
 use crate::protocol::{ConnectionEvent, NodeId};
-use crate::record::NodeFault;
+use crate::record::{CloseReason, ConnectionChange, Detail, NodeFault, RowKind};
 use crate::simulation::engine::Engine;
 use crate::simulation::event::Due;
 use crate::simulation::network::Address;
@@ -61,6 +61,15 @@ impl<'a> dyn Engine<'a> + '_ {
         incarnation: u64,
     ) {
         if self.node(node).is_up() && self.node(node).incarnation() == incarnation {
+            let world = self.world_mut();
+            if world.tracer.is_some() {
+                let change = ConnectionChange::Ended(CloseReason::PeerDied);
+                let detail =
+                    Detail::Connection { number: 0, peer: world.name(peer).to_owned(), change };
+                world.causes(|causes| causes.follow_crash(peer));
+                world.trace(RowKind::Note, Some(node), detail, "");
+                world.causes(|causes| causes.go_on(causes.latest));
+            }
             self.connection_event(node, peer, ConnectionEvent::Reset);
         }
     }
