@@ -27,6 +27,13 @@ pub(super) fn parse(text: &str) -> Result<Vec<Property>, String> {
             (Event::Alias(_), _) => {
                 return Err(format!("line {line} has an alias, which is not supported"));
             }
+            // A mistyped setting becomes part of a key or of the value above it, and can be a secret.
+            (Event::Scalar(text, ScalarStyle::Plain, ..), Some(_))
+                if (!expects_value || span.end.line() > line) && has_assignment(&text) =>
+            {
+                let line = span.end.line();
+                return Err(format!("line {line} does not have the form `name: value`"));
+            }
             (Event::Scalar(text, ..), Some(Parent::Mapping(key @ None))) => {
                 (*key, key_line) = (Some(text.into_owned()), line);
                 continue;
@@ -75,6 +82,12 @@ pub(super) fn parse(text: &str) -> Result<Vec<Property>, String> {
     Ok(properties)
 }
 
+/// Whether a word assigns a value to a name that mentions a secret.
+fn has_assignment(text: &str) -> bool {
+    let mut assignments = text.split(' ').filter_map(|word| word.split_once(['=', ':']));
+    assignments.any(|(name, _)| name.contains("secret") || secret::is_name(name))
+}
+
 fn dotted_name(parents: &[Parent]) -> String {
     let keys = parents.iter().filter_map(|parent| match parent {
         Parent::Mapping(key) => key.as_deref(),
@@ -108,6 +121,8 @@ mod tests {
         for (text, error) in [
             ("a: 1\n b: 2", "line 2 is not valid YAML"),
             ("a=1", "line 1 does not have the form"),
+            ("a: b\n  s3.secret-key=X\nc: 1", "line 2 does not have the form"),
+            ("s3:\n  secret-key=X: y", "line 2 does not have the form"),
             ("a: &x 1\nb: *x", "line 2 has an alias"),
             ("a.b: 1\na:\n  b: 2", "line 3 repeats"),
         ] {
