@@ -24,6 +24,7 @@ mod config;
 mod invariants;
 mod message;
 mod operation;
+mod repeats;
 mod replica;
 mod retry;
 mod store;

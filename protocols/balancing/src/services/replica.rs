@@ -10,6 +10,7 @@ use super::caller::{Call, Caller, Completion};
 use super::config::{CacheConfig, Invalidation, Service};
 use super::message::{Message, Mode, Status, Timer, Value};
 use super::operation::{Kind, Operation};
+use super::repeats::Repeats;
 use super::store::{Record, Store};
 use super::timing::{Phase, Timing};
 use super::workers::Workers;
@@ -49,6 +50,7 @@ pub(super) struct Replica {
     workers: Workers,
     cache: Cache,
     store: Store,
+    repeats: Repeats,
     pub(super) caller: Caller,
 }
 
@@ -66,6 +68,7 @@ impl Replica {
             workers,
             cache: Cache::default(),
             store: Store::new(log),
+            repeats: Repeats::new(fx.incarnation()),
             caller: Caller::new(Some(service), fx),
         }
     }
@@ -119,7 +122,11 @@ impl Replica {
         let (config, now) = (self.config(fx), fx.now());
         loop {
             if let Some(completion) = self.caller.completed.pop_front() {
-                self.on_completion(&completion, fx);
+                let edge = &config.calls[completion.call.edge];
+                let ended = self.repeats.on_completion(completion, edge, &mut self.caller, fx);
+                if let Some(completion) = ended.filter(|_| !edge.is_async) {
+                    self.on_completion(&completion, fx);
+                }
             } else if let Some(id) = self.workers.pop_processed(now) {
                 self.on_processed(id, fx);
             } else if let Some(id) = self.workers.pop_overdue(config, now) {
@@ -184,14 +191,18 @@ impl Replica {
             let is_made = match &mut point {
                 _ if !call.applies_to(operation.kind) => false,
                 Some(point) => {
+                    let is_undecided = *point >= 0.0;
                     *point -= call.probability.to_f64();
-                    *point < 0.0 && request.pending_calls == 0
+                    is_undecided && *point < 0.0
                 }
                 None => occurs(call.probability, fx),
             };
             if is_made {
-                request.pending_calls += 1;
-                self.caller.start(Call { owner: id, edge, operation, deadline }, fx);
+                // An asynchronous call outlives the request, so it does not inherit the deadline.
+                let deadline = deadline.filter(|_| !call.is_async);
+                let first = Call { owner: id, edge, operation, deadline };
+                let is_started = self.repeats.start(first, call, &mut self.caller, fx);
+                request.pending_calls += u32::from(is_started && !call.is_async);
             }
         }
         if request.pending_calls == 0 {

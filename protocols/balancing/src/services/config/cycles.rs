@@ -8,6 +8,7 @@ use petgraph::algo::kosaraju_scc;
 use petgraph::graph::{DiGraph, NodeIndex};
 
 use super::Graph;
+use super::repeat::Repeat;
 use crate::services::operation::Kind;
 
 /// The services of a strongly connected component whose feedback is unbounded, in ascending order.
@@ -15,7 +16,8 @@ pub(super) fn unbounded(graph: &Graph, kind: Kind) -> Option<Vec<usize>> {
     let mut calls = DiGraph::<(), f64, usize>::default();
     for (from, service) in graph.services.iter().enumerate() {
         for edge in service.calls.iter().filter(|edge| edge.applies_to(kind)) {
-            let expected = edge.probability.to_f64() * f64::from(edge.fan_out);
+            let repeats = edge.repeat.as_ref().map_or(1.0, Repeat::mean);
+            let expected = edge.probability.to_f64() * f64::from(edge.fan_out) * repeats;
             calls.extend_with_edges(graph.target(edge).map(|to| (from, to, expected)));
         }
     }

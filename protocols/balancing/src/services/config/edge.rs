@@ -5,6 +5,7 @@ use rehearsal_sim::time::Span;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::repeat::{MAX_REPEAT, Repeat};
 use crate::load_balancing::Policy;
 use crate::services::operation::Kind;
 
@@ -26,6 +27,17 @@ pub(crate) struct Edge {
     pub(crate) parallel: bool,
     /// In `calls`: continue if this call fails. Default false: the request fails.
     pub(crate) optional: bool,
+    /// In `calls`: start this call, but wait neither for it nor for its result. Default false.
+    #[serde(rename = "async", skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_async: bool,
+    /// In `calls`: the number of times that a request makes this call, up to 10000. A table such as
+    /// `{ 1 = 70, 5 = 30 }` gives random counts with their relative weights. Default 1.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) repeat: Option<Repeat>,
+    /// In `calls`: the number of repeated calls that are in flight at once. Default 1: in sequence.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = MAX_REPEAT))]
+    pub(crate) repeat_concurrency: Option<u32>,
     /// Number of distinct replicas to call in parallel. Default 1.
     #[schemars(range(min = 1, max = 10_000), extend("x-range" = "1 to the number of replicas"))]
     pub(crate) fan_out: u32,
@@ -78,6 +90,9 @@ impl Default for Edge {
             only: None,
             parallel: false,
             optional: false,
+            is_async: false,
+            repeat: None,
+            repeat_concurrency: None,
             fan_out: 1,
             quorum: None,
             policy: Policy::RoundRobin,

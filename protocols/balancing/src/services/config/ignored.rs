@@ -62,10 +62,23 @@ fn unread_load_reports(config: &Config, at: usize) -> Option<(String, ConfigDiag
     })
 }
 
-fn edge_rules(graph: &Graph, edge: &Edge) -> [Rule; 3] {
+fn edge_rules(graph: &Graph, edge: &Edge) -> [Rule; 5] {
     let default = Edge::default();
     let has_one_attempt = edge.retries == 0 && edge.hedge_after.is_none();
+    let is_repeated = edge.repeat.as_ref().is_some_and(|repeat| repeat.max() > 1);
     [
+        (
+            edge.repeat_concurrency.is_some() && !is_repeated,
+            "repeat_concurrency",
+            "on a call that is made once",
+            "set `repeat`",
+        ),
+        (
+            edge.is_async && edge.optional && !is_repeated,
+            "optional",
+            "on an asynchronous call",
+            "remove it: the request ignores the call's result",
+        ),
         (
             edge.policy != default.policy && graph.calls_store(edge),
             "policy",

@@ -3,6 +3,7 @@
 mod cycles;
 mod edge;
 mod ignored;
+mod repeat;
 mod review;
 mod service;
 mod vary;

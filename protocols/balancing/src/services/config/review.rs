@@ -116,6 +116,9 @@ impl Review<'_> {
             ("only", edge.only.is_some()),
             ("parallel", edge.parallel),
             ("optional", edge.optional),
+            ("async", edge.is_async),
+            ("repeat", edge.repeat.is_some()),
+            ("repeat_concurrency", edge.repeat_concurrency.is_some()),
         ] {
             if is_set {
                 let message = format!("`{key}` does not apply to the client's only call");
@@ -128,6 +131,7 @@ impl Review<'_> {
         self.routing(edge);
         self.positive("timeout", Some(edge.timeout));
         self.positive("deadline", edge.deadline);
+        self.positive("repeat_concurrency", edge.repeat_concurrency);
         self.positive("max_requests", edge.max_requests);
         self.positive("retry_budget.max_tokens", edge.retry_budget.map(|one| one.max_tokens));
         self.positive("throttling.window", edge.throttling.map(|one| one.window));
