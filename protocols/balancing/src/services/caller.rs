@@ -64,6 +64,7 @@ struct Branch {
 struct Attempt {
     branch: u64,
     edge: usize,
+    operation: Operation,
     replica: u32,
     sent: LocalTime,
     expires: LocalTime,
@@ -148,6 +149,7 @@ impl Caller {
                 fx.count("timeouts", 1);
                 self.end_attempt(id, Status::Error, Timing::default(), fx);
             }
+            Input::Timer(Timer::Transmit(id)) => self.transmit(id, fx),
             Input::Timer(Timer::Retry(id)) if self.is_needed(id) => self.attempt(id, fx),
             Input::Timer(Timer::Retry(id)) => self.fail(id, fx),
             Input::Timer(Timer::Hedge(id)) if self.is_needed(id) => self.hedge(id, fx),
@@ -250,18 +252,23 @@ impl Caller {
         }
         let mode = match (operation.kind, fx.config().graph.services[upstream.service].store) {
             (Kind::Write, Some(StoreKind::Optimistic)) => Mode::ReadVersion,
-            _ => Mode::Plain,
+            _ => upstream.operation.map_or(Mode::Plain, Mode::Operation),
         };
         upstream.acquire(replica);
         let expires = after(now, timeout);
-        let attempt = Attempt { branch: branch_id, edge, replica, sent: now, expires, mode };
+        let attempt =
+            Attempt { branch: branch_id, edge, operation, replica, sent: now, expires, mode };
         let id = self.attempts.insert(attempt);
         fx.arm(Timer::Timeout(id), timeout);
-        self.transmit(id, &attempt, operation, fx);
+        match config.network_time.as_ref().map(|time| Span(fx.sample(time.sampler()))) {
+            Some(delay) => fx.arm(Timer::Transmit(id), delay),
+            None => self.transmit(id, fx),
+        }
     }
 
-    fn transmit(&self, id: u64, attempt: &Attempt, operation: Operation, fx: &mut Fx<'_>) {
-        let Attempt { edge, replica, expires, mode, .. } = *attempt;
+    fn transmit(&mut self, id: u64, fx: &mut Fx<'_>) {
+        let Some(&mut attempt) = self.attempts.get_mut(id) else { return };
+        let Attempt { edge, replica, operation, expires, mode, .. } = attempt;
         let remaining = self.config(edge, fx).propagate_deadline.then(|| expires.since(fx.now()));
         let request = Message::Request { id, operation, mode, remaining };
         fx.send(self.upstreams[edge].node(replica), request);
@@ -275,10 +282,9 @@ impl Caller {
             return;
         };
         (attempt.mode, attempt.sent) = (Mode::IfVersion(version), fx.now());
-        let attempt = *attempt;
-        match self.branches.get_mut(attempt.branch).map(|branch| branch.call.operation) {
-            Some(operation) => self.transmit(id, &attempt, operation, fx),
-            None => self.end_attempt(id, Status::Ok(None), Timing::default(), fx),
+        match self.branches.contains(attempt.branch) {
+            true => self.transmit(id, fx),
+            false => self.end_attempt(id, Status::Ok(None), Timing::default(), fx),
         }
     }
 

@@ -18,6 +18,13 @@ pub(super) struct Client {
 
 impl Client {
     pub(super) fn new(fx: &mut Fx<'_>) -> Client {
+        if let Some(observed) = &fx.config().observed_latency {
+            // Each lane holds the latency that one request in n exceeds.
+            for n in [2, 4, 10, 20, 100, 1000] {
+                let latency = observed.sampler().draw(u64::MAX - u64::MAX / n);
+                fx.series_max(&n.to_string().into(), "observed_latency_ns", latency);
+            }
+        }
         Client { caller: Caller::new(None, fx), slowest: Span::ZERO }
     }
 

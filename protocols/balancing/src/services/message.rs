@@ -47,13 +47,15 @@ impl protocol::Message for Message {
     }
 }
 
-/// How a store executes a request. An optimistic write is a `ReadVersion` request followed by an
+/// How the callee executes a request. An optimistic write is a `ReadVersion` request followed by an
 /// `IfVersion` request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Mode {
     Plain,
     ReadVersion,
     IfVersion(u64),
+    /// One of the callee's operations that have the same name as the one at this position.
+    Operation(usize),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -88,8 +90,10 @@ pub enum Timer {
     LoadReport,
     /// A slowdown starts or ends.
     Slowdown,
+    /// The `network_time` of the attempt with this ID has passed.
+    Transmit(u64),
 }
-kinds!(Timer { Work, Timeout, Retry, Hedge, LoadReport, Slowdown });
+kinds!(Timer { Work, Timeout, Retry, Hedge, LoadReport, Slowdown, Transmit });
 
 /// An event for the invariants. Times are on the emitting node's clock, and `edge` is an index into
 /// that node's configured calls.

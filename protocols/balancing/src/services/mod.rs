@@ -48,7 +48,7 @@ use rehearsal_sim::view::View;
 use bugs::Bug;
 use caller::Caller;
 use client::Client;
-use config::Config;
+use config::{Config, Handler};
 use message::{Event, Message, Timer};
 use replica::Replica;
 
@@ -194,8 +194,8 @@ impl Protocol for Services {
             let nodes =
                 (0..reach.roles.len() as u32).filter_map(|node| (reach.state)(NodeId(node)));
             let mut blocked = nodes.flat_map(|node| node.caller().blocked_services());
-            let service = blocked
-                .find(|service| graph.services[*service].error_rate != Probability::NEVER)?;
+            let fails = |handler: &Handler| handler.error_rate != Probability::NEVER;
+            let service = blocked.find(|service| graph.handlers[*service].all.iter().any(fails))?;
             Some(format!(
                 "the `error_rate` of {} has opened a circuit breaker",
                 graph.names[service]

@@ -7,7 +7,7 @@ use rehearsal_sim::view::View;
 
 use super::cache::{Cache, Lookup};
 use super::caller::{Call, Caller, Completion};
-use super::config::{CacheConfig, Invalidation, Service};
+use super::config::{CacheConfig, Handler, Handlers, Invalidation, Service};
 use super::message::{Message, Mode, Status, Timer, Value};
 use super::operation::{Kind, Operation};
 use super::repeats::Repeats;
@@ -23,9 +23,11 @@ struct Request {
     attempt: u64,
     operation: Operation,
     mode: Mode,
+    /// The position of the request's handler among those of the service.
+    handler: usize,
     deadline: Option<LocalTime>,
     has_worker: bool,
-    /// The index of the first of the service's `calls` that this request has neither started nor
+    /// The index of the first of the handler's calls that this request has neither started nor
     /// skipped.
     next_call: usize,
     pending_calls: u32,
@@ -77,6 +79,27 @@ impl Replica {
         &fx.config().graph.services[self.service]
     }
 
+    fn handlers<'a>(&self, fx: &Fx<'a>) -> &'a Handlers {
+        &fx.config().graph.handlers[self.service]
+    }
+
+    /// Picks a handler by weight, among those that the request asks for.
+    fn pick_handler(&self, mode: Mode, fx: &mut Fx<'_>) -> usize {
+        let handlers = self.handlers(fx);
+        if handlers.all.len() == 1 {
+            return 0;
+        }
+        let name =
+            if let Mode::Operation(at) = mode { Some(&*handlers.all[at].name) } else { None };
+        let (mut point, mut picked) = (fraction(fx), 0);
+        for (at, share) in handlers.shares(name) {
+            if point >= 0.0 {
+                (point, picked) = (point - share, at);
+            }
+        }
+        picked
+    }
+
     pub(super) fn step(&mut self, input: Input<Services>, fx: &mut Fx<'_>) {
         let (config, now) = (self.config(fx), fx.now());
         match input {
@@ -84,14 +107,16 @@ impl Replica {
                 // First complete any work that ends at this instant, so that the new request can
                 // use the freed worker.
                 self.advance(fx);
+                let handler = self.pick_handler(mode, fx);
                 let id = self.requests.insert(Request {
                     from,
                     attempt: id,
                     operation,
                     mode,
+                    handler,
                     deadline: remaining.map(|remaining| after(now, remaining)),
                     has_worker: false,
-                    next_call: 0,
+                    next_call: self.handlers(fx).all[handler].calls.start,
                     pending_calls: 0,
                     value: None,
                     followers: Vec::new(),
@@ -122,7 +147,7 @@ impl Replica {
         let (config, now) = (self.config(fx), fx.now());
         loop {
             if let Some(completion) = self.caller.completed.pop_front() {
-                let edge = &config.calls[completion.call.edge];
+                let edge = &self.handlers(fx).edges[completion.call.edge];
                 let ended = self.repeats.on_completion(completion, edge, &mut self.caller, fx);
                 if let Some(completion) = ended.filter(|_| !edge.is_async) {
                     self.on_completion(&completion, fx);
@@ -146,12 +171,13 @@ impl Replica {
         if request.deadline.is_some_and(|deadline| deadline <= fx.now()) {
             return self.reject(id, "deadline_exceeded", fx);
         }
-        let work = Span(fx.sample(self.config(fx).service_time.sampler()));
+        let handler = request.handler;
+        let work = Span(fx.sample(self.handlers(fx).all[handler].service_time.sampler()));
         self.workers.process(id, work, fx.now());
     }
 
     fn on_processed(&mut self, id: u64, fx: &mut Fx<'_>) {
-        let config = self.config(fx);
+        let (config, handlers) = (self.config(fx), self.handlers(fx));
         let request = self.requests.get_mut(id).expect("a running request exists");
         request.end_phase(self.service, Phase::Processing, fx.now());
         fx.count_per_node("served", 1);
@@ -160,7 +186,7 @@ impl Replica {
             self.workers.release();
         }
         let operation = request.operation;
-        if occurs(config.error_rate, fx) {
+        if occurs(handlers.all[request.handler].error_rate, fx) {
             return self.respond(id, Status::Error, fx);
         }
         if config.store.is_some() {
@@ -179,11 +205,13 @@ impl Replica {
 
     /// Starts the next group of parallel calls, or finishes the request if none is left.
     fn start_calls(&mut self, id: u64, fx: &mut Fx<'_>) {
-        let config = self.config(fx);
+        let (config, handlers) = (self.config(fx), self.handlers(fx));
         let request = self.requests.get_mut(id).expect("a calling request exists");
+        let Handler { calls, .. } = &handlers.all[request.handler];
         let Request { operation, deadline, .. } = *request;
         let mut point = config.exclusive.then(|| fraction(fx));
-        for (edge, call) in config.calls.iter().enumerate().skip(request.next_call) {
+        for edge in request.next_call..calls.end {
+            let call = &handlers.edges[edge];
             if request.pending_calls > 0 && !call.parallel && !config.exclusive {
                 break;
             }
@@ -213,7 +241,7 @@ impl Replica {
 
     fn on_completion(&mut self, completion: &Completion, fx: &mut Fx<'_>) {
         let Call { owner: id, edge, .. } = completion.call;
-        let is_optional = self.config(fx).calls[edge].optional;
+        let is_optional = self.handlers(fx).edges[edge].optional;
         // If a parallel call has failed, the request has already been answered and removed.
         let Some(request) = self.requests.get_mut(id) else { return };
         match completion.status {

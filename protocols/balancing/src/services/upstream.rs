@@ -25,6 +25,8 @@ pub(super) struct Upstream {
     /// The edge's name in reports: `web -> db`.
     pub(super) label: Arc<str>,
     pub(super) service: usize,
+    /// The position of the callee's operation that the edge names.
+    pub(super) operation: Option<usize>,
     first_node: u32,
     pub(super) replicas: u32,
     pool: Pool,
@@ -50,6 +52,10 @@ impl Upstream {
             edge,
             label,
             service,
+            operation: config
+                .operation
+                .as_ref()
+                .and_then(|name| graph.handlers[service].position(name)),
             first_node: graph.first_node(service),
             replicas: callee.replicas,
             picker: Picker::new(&balancing, &pool),

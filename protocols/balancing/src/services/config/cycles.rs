@@ -11,14 +11,21 @@ use super::Graph;
 use super::repeat::Repeat;
 use crate::services::operation::Kind;
 
-/// The services of a strongly connected component whose feedback is unbounded, in ascending order.
-pub(super) fn unbounded(graph: &Graph, kind: Kind) -> Option<Vec<usize>> {
+/// The handlers of a strongly connected component whose feedback is unbounded, in ascending order.
+/// Each is a service and a position among its handlers.
+pub(super) fn unbounded(graph: &Graph, kind: Kind) -> Option<Vec<(usize, usize)>> {
+    let of = |service: usize| (0..graph.handlers[service].all.len()).map(move |at| (service, at));
+    let handlers: Vec<_> = (0..graph.services.len()).flat_map(of).collect();
     let mut calls = DiGraph::<(), f64, usize>::default();
-    for (from, service) in graph.services.iter().enumerate() {
-        for edge in service.calls.iter().filter(|edge| edge.applies_to(kind)) {
+    for (from, &(service, at)) in handlers.iter().enumerate() {
+        let own = &graph.handlers[service];
+        for edge in own.edges[own.all[at].calls.clone()].iter().filter(|one| one.applies_to(kind)) {
             let repeats = edge.repeat.as_ref().map_or(1.0, Repeat::mean);
             let expected = edge.probability.to_f64() * f64::from(edge.fan_out) * repeats;
-            calls.extend_with_edges(graph.target(edge).map(|to| (from, to, expected)));
+            let callee = graph.target(edge)?;
+            let first = handlers.partition_point(|(service, _)| *service < callee);
+            let shares = graph.handlers[callee].shares(edge.operation.as_deref());
+            calls.extend_with_edges(shares.map(|(to, share)| (from, first + to, expected * share)));
         }
     }
     let diverges = |nodes: &Vec<NodeIndex<usize>>| {
@@ -30,7 +37,8 @@ pub(super) fn unbounded(graph: &Graph, kind: Kind) -> Option<Vec<usize>> {
         !has_positive_pivots(nodes.iter().map(row).collect())
     };
     let component = kosaraju_scc(&calls).into_iter().find(diverges)?;
-    Some((0..graph.services.len()).filter(|at| component.contains(&NodeIndex::new(*at))).collect())
+    let members = (0..handlers.len()).filter(|at| component.contains(&NodeIndex::new(*at)));
+    Some(members.map(|at| handlers[at]).collect())
 }
 
 fn has_positive_pivots(mut rows: Vec<Vec<f64>>) -> bool {
@@ -39,7 +47,7 @@ fn has_positive_pivots(mut rows: Vec<Vec<f64>>) -> bool {
         if last[column] < 1e-9 {
             return false;
         }
-        for row in &mut rows {
+        for row in rows.iter_mut().filter(|row| row[column] != 0.0) {
             let factor = row[column] / last[column];
             row.iter_mut().zip(&last).for_each(|(value, other)| *value -= factor * other);
         }

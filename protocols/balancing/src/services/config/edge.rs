@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::repeat::{MAX_REPEAT, Repeat};
-use crate::load_balancing::Policy;
+use crate::load_balancing::{Policy, ServiceTime};
 use crate::services::operation::Kind;
 
 /// A call to a service. Each calling node has its own balancer, retry budget, throttle and circuit
@@ -18,6 +18,13 @@ pub(crate) struct Edge {
     /// other service calls.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) to: Option<String>,
+    /// The name of one of the callee's `operations`. Default: any of them, by weight.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) operation: Option<String>,
+    /// Time added to each attempt's round trip, on top of the `[network]` latency. It counts towards
+    /// the timeout, and uses no worker of the callee. Default: none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) network_time: Option<ServiceTime>,
     /// In `calls`: the probability that a request makes this call. Default 1.
     pub(crate) probability: Probability,
     /// In `calls`: make this call only for this kind of operation. Default: for both.
@@ -30,7 +37,7 @@ pub(crate) struct Edge {
     /// In `calls`: start this call, but wait neither for it nor for its result. Default false.
     #[serde(rename = "async", skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_async: bool,
-    /// In `calls`: the number of times that a request makes this call, up to 10000. A table such as
+    /// In `calls`: the number of times that a request makes this call, up to 100000. A table such as
     /// `{ 1 = 70, 5 = 30 }` gives random counts with their relative weights. Default 1.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) repeat: Option<Repeat>,
@@ -86,6 +93,8 @@ impl Default for Edge {
     fn default() -> Edge {
         Edge {
             to: None,
+            operation: None,
+            network_time: None,
             probability: Probability::ALWAYS,
             only: None,
             parallel: false,

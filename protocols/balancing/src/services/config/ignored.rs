@@ -21,12 +21,14 @@ pub(super) fn settings(config: &Config) -> Vec<(String, ConfigDiagnostic)> {
     check("client", &edge_rules(graph, &config.client));
     for (name, service) in graph.names.iter().zip(&graph.services) {
         check(&format!("graph.{name}"), &service_rules(service));
-        for (index, edge) in service.calls.iter().enumerate() {
-            let table = format!("graph.{name}.calls[{index}]");
+        let lists = service.call_lists();
+        let indexed = lists.iter().flat_map(|list| (0..list.1.len()).map(move |at| (list, at)));
+        for ((path, calls), index) in indexed {
+            let (table, edge) = (format!("graph.{name}.{path}[{index}]"), &calls[index]);
             check(&table, &edge_rules(graph, edge));
             // `parallel` has no effect on the first call, but do not warn if the second call has it
             // too: the two then run in parallel as intended.
-            let is_alone = index == 0 && !service.calls.get(1).is_some_and(|next| next.parallel);
+            let is_alone = index == 0 && !calls.get(1).is_some_and(|next| next.parallel);
             let is_ignored = edge.parallel && (is_alone || service.exclusive);
             let help = "set it on the later of two calls that start together";
             check(&table, &[(is_ignored, "parallel", "on a first or exclusive call", help)]);
@@ -36,20 +38,28 @@ pub(super) fn settings(config: &Config) -> Vec<(String, ConfigDiagnostic)> {
     found
 }
 
-fn service_rules(service: &Service) -> [Rule; 1] {
-    [(
-        service.cores > Some(service.concurrency),
-        "cores",
-        "above `concurrency`",
-        "raise `concurrency`: each worker uses at most one core",
-    )]
+fn service_rules(service: &Service) -> [Rule; 2] {
+    [
+        (
+            service.cores > Some(service.concurrency),
+            "cores",
+            "above `concurrency`",
+            "raise `concurrency`: each worker uses at most one core",
+        ),
+        (
+            service.blocking && service.call_lists().iter().all(|(_, calls)| calls.is_empty()),
+            "blocking",
+            "without `calls`",
+            "remove it, or add a call",
+        ),
+    ]
 }
 
 /// Warns about load reports that no policy reads. They still add messages, so the warning differs
 /// from those about settings without any effect.
 fn unread_load_reports(config: &Config, at: usize) -> Option<(String, ConfigDiagnostic)> {
     let graph = &config.graph;
-    let mut edges = graph.services.iter().flat_map(|one| &one.calls).chain([&config.client]);
+    let mut edges = graph.handlers.iter().flat_map(|one| &one.edges).chain([&config.client]);
     let reads_load = |edge: &Edge| edge.balances_by_load() && graph.target(edge) == Some(at);
     (graph.services[at].load_reports.is_some() && !edges.any(reads_load)).then(|| {
         let remark = ConfigDiagnostic {

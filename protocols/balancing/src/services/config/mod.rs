@@ -2,6 +2,7 @@
 
 mod cycles;
 mod edge;
+mod handlers;
 mod ignored;
 mod repeat;
 mod review;
@@ -17,9 +18,10 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub(super) use edge::{Backoff, CircuitBreaker, Edge, Jitter, RetryBudget, Throttling};
+pub(super) use handlers::{Handler, Handlers};
 pub(super) use service::{CacheConfig, Discipline, Invalidation, Service, StoreKind};
 
-use crate::load_balancing;
+use crate::load_balancing::{self, ServiceTime};
 
 /// A call graph of replicated services: the `[services]` table.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
@@ -38,6 +40,10 @@ pub struct Config {
     /// faults can target the service or a replica. Default: one service, `web`, with 3 replicas.
     #[schemars(with = "BTreeMap<String, Service>")]
     pub(super) graph: Graph,
+    /// The measured end-to-end latency of the real system, which the report draws beside the
+    /// simulated one. It does not affect the run. Default: none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) observed_latency: Option<ServiceTime>,
 }
 
 /// The services in the order of their names, which is also the order of their nodes.
@@ -46,6 +52,7 @@ pub struct Config {
 pub(super) struct Graph {
     pub(super) names: Vec<String>,
     pub(super) services: Vec<Service>,
+    pub(super) handlers: Vec<Handlers>,
     pub(super) has_store: bool,
     /// The policies' default parameters, which are too expensive to build at every boot.
     pub(super) balancing: load_balancing::Config,
@@ -54,8 +61,9 @@ pub(super) struct Graph {
 impl From<BTreeMap<String, Service>> for Graph {
     fn from(services: BTreeMap<String, Service>) -> Graph {
         let has_store = services.values().any(|service| service.store.is_some());
+        let handlers = services.values().map(Handlers::of).collect();
         let (names, services) = services.into_iter().unzip();
-        Graph { names, services, has_store, balancing: load_balancing::Config::default() }
+        Graph { names, services, handlers, has_store, balancing: load_balancing::Config::default() }
     }
 }
 
@@ -79,8 +87,8 @@ impl Graph {
             return self.names.binary_search(name).ok();
         }
         let mut is_root = vec![true; self.names.len()];
-        for (from, service) in self.services.iter().enumerate() {
-            let named = service.calls.iter().filter(|edge| edge.to.is_some());
+        for (from, handlers) in self.handlers.iter().enumerate() {
+            let named = handlers.edges.iter().filter(|edge| edge.to.is_some());
             named.filter_map(|edge| self.target(edge)).for_each(|to| is_root[to] &= to == from);
         }
         let mut roots = (0..is_root.len()).filter(|service| is_root[*service]);
@@ -117,7 +125,7 @@ impl Graph {
 impl Config {
     /// The outgoing edges of a service, or of a client.
     pub(super) fn edges(&self, service: Option<usize>) -> &[Edge] {
-        service.map_or(std::slice::from_ref(&self.client), |at| &self.graph.services[at].calls)
+        service.map_or(std::slice::from_ref(&self.client), |at| &self.graph.handlers[at].edges)
     }
 }
 
@@ -139,7 +147,7 @@ impl protocol::Config for Config {
     }
 
     fn longest_wait(&self) -> Span {
-        let calls = self.graph.services.iter().flat_map(|service| &service.calls);
+        let calls = self.graph.handlers.iter().flat_map(|handlers| &handlers.edges);
         calls.map(Edge::longest_wait).fold(self.client.longest_wait(), Span::max)
     }
 
@@ -147,6 +155,7 @@ impl protocol::Config for Config {
         let graph = self.graph.clone();
         vary::edge(&mut self.client, &graph, rng);
         self.graph.services.iter_mut().for_each(|service| vary::service(service, &graph, rng));
+        self.graph.handlers = self.graph.services.iter().map(Handlers::of).collect();
         self
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub(super) const MAX_REPEAT: u32 = 10_000;
+pub(super) const MAX_REPEAT: u32 = 100_000;
 
 /// A count, or a table of counts and their relative weights.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]

@@ -7,10 +7,11 @@ use rehearsal_sim::random::Probability;
 use rehearsal_sim::time::Span;
 
 use super::{Config, Edge, Graph, Service, cycles, ignored};
-use crate::load_balancing::Policy;
+use crate::load_balancing::{Policy, ServiceTime};
 use crate::services::operation::Kind;
 
 const MAX_SERVICES: usize = 500;
+const MAX_OPERATIONS: usize = 5000;
 /// The maximum total size of all balancers' state, counted in replicas and hash table entries.
 const MAX_BALANCER_ENTRIES: u64 = 10_000_000;
 
@@ -26,15 +27,18 @@ pub(super) fn graph(config: &Config, round_trip: Span) -> Vec<(String, ConfigDia
         review.reject("graph", &message, "declare each in a table such as [services.graph.web]");
         return review.found;
     }
+    if graph.services.iter().map(|one| one.operations.len()).sum::<usize>() > MAX_OPERATIONS {
+        let message = format!("a graph can have at most {MAX_OPERATIONS} operations");
+        review.reject("graph", &message, "merge operations that behave alike");
+        return review.found;
+    }
+    review.distribution("observed_latency", config.observed_latency.as_ref());
     for (name, service) in graph.names.iter().zip(&graph.services) {
         review.table = format!("graph.{name}");
         review.service(service);
-        for (index, edge) in service.calls.iter().enumerate() {
-            review.table = format!("graph.{name}.calls[{index}]");
-            match edge.to {
-                Some(_) => review.edge(edge),
-                None => review.reject("to", "this call has no `to`", "name the service to call"),
-            }
+        review.operations(name, service);
+        for (path, calls) in service.call_lists() {
+            review.calls(&format!("graph.{name}.{path}"), calls);
         }
     }
     if review.is_valid() {
@@ -80,22 +84,64 @@ impl Review<'_> {
         }
     }
 
+    fn distribution(&mut self, key: &'static str, value: Option<&ServiceTime>) {
+        if let Some(Err(why)) = value.map(|value| Distribution::from(value.clone()).check()) {
+            self.reject(key, &why, "use a duration or a valid distribution");
+        }
+    }
+
+    fn calls(&mut self, path: &str, calls: &[Edge]) {
+        for (index, edge) in calls.iter().enumerate() {
+            self.table = format!("{path}[{index}]");
+            match edge.to {
+                Some(_) => self.edge(edge),
+                None => self.reject("to", "this call has no `to`", "name the service to call"),
+            }
+        }
+    }
+
+    fn operations(&mut self, name: &str, service: &Service) {
+        let [time, default] =
+            [service, &Service::default()].map(|one| Distribution::from(one.service_time.clone()));
+        for (key, is_set, help) in [
+            ("service_time", time != default, "set it on each operation"),
+            ("error_rate", service.error_rate != Probability::NEVER, "set it on each operation"),
+            ("calls", !service.calls.is_empty(), "set it on each operation"),
+            ("exclusive", service.exclusive, "give each alternative its own operation"),
+            ("store", service.store.is_some(), "a store has only reads and writes"),
+            ("cache", service.cache.is_some(), "give hits and misses their own operations"),
+        ] {
+            if is_set && !service.operations.is_empty() {
+                self.reject(key, &format!("`{key}` cannot be combined with `operations`"), help);
+            }
+        }
+        for (index, operation) in service.operations.iter().enumerate() {
+            self.table = format!("graph.{name}.operations[{index}]");
+            self.distribution("service_time", Some(&operation.service_time));
+            if !(operation.weight > 0.0 && operation.weight <= 1e18) {
+                self.reject(
+                    "weight",
+                    "`weight` is out of range",
+                    "use a number above 0, up to 1e18",
+                );
+            }
+        }
+    }
+
     fn service(&mut self, service: &Service) {
         self.positive("replicas", Some(service.replicas));
         self.positive("concurrency", Some(service.concurrency));
         self.positive("cores", service.cores);
         self.positive("load_reports", service.load_reports);
         self.positive("cache.capacity", service.cache.map(|cache| cache.capacity));
-        if let Err(why) = Distribution::from(service.service_time.clone()).check() {
-            self.reject("service_time", &why, "use a duration or a valid distribution");
-        }
+        self.distribution("service_time", Some(&service.service_time));
         if service.slowdown.is_some_and(|slow| slow.speed != 0.0 && slow.speed < 0.001) {
             self.reject("slowdown.speed", "`speed` is out of range", "use 0, or 0.001 to 1");
         }
         if service.store.is_some() && !service.calls.is_empty() {
             self.reject("calls", "a store cannot make calls", "move them to the store's caller");
         }
-        if service.cache.is_some() && service.calls.is_empty() {
+        if service.cache.is_some() && service.calls.is_empty() && service.operations.is_empty() {
             self.reject("cache", "this cache has no service to fetch from", "add `calls`");
         }
         let total = |kind| -> f64 {
@@ -129,6 +175,7 @@ impl Review<'_> {
 
     fn edge(&mut self, edge: &Edge) {
         self.routing(edge);
+        self.distribution("network_time", edge.network_time.as_ref());
         self.positive("timeout", Some(edge.timeout));
         self.positive("deadline", edge.deadline);
         self.positive("repeat_concurrency", edge.repeat_concurrency);
@@ -174,6 +221,14 @@ impl Review<'_> {
             return self.reject("to", &message, &help);
         };
         let (name, callee) = (&graph.names[target], &graph.services[target]);
+        if let Some(operation) = &edge.operation
+            && callee.operations.iter().all(|one| one.name != *operation)
+        {
+            let mut names: Vec<_> = callee.operations.iter().map(|one| &one.name).collect();
+            names.dedup();
+            let help = format!("the `operations` of `{name}` are {names:?}");
+            self.reject("operation", &format!("unknown operation {operation:?}"), &help);
+        }
         self.positive("fan_out", Some(edge.fan_out));
         self.positive("quorum", edge.quorum);
         if edge.fan_out > 1 && callee.store.is_some() {
@@ -197,12 +252,18 @@ impl Review<'_> {
         let find = |kind| Some((kind, cycles::unbounded(graph, kind)?));
         let (kind, cycle) = find(Kind::Read).or_else(|| find(Kind::Write))?;
         let is_feedback = |edge: &Edge| {
-            edge.applies_to(kind) && graph.target(edge).is_some_and(|to| cycle.contains(&to))
+            let returns = |to: usize| {
+                let mut handlers = graph.handlers[to].shares(edge.operation.as_deref());
+                handlers.any(|(at, _)| cycle.contains(&(to, at)))
+            };
+            edge.applies_to(kind) && graph.target(edge).is_some_and(returns)
         };
-        let last = *cycle.last()?;
-        let index = graph.services[last].calls.iter().position(is_feedback)?;
-        self.table = format!("graph.{}.calls[{index}]", graph.names[last]);
-        let names: Vec<&str> = cycle.iter().map(|at| graph.names[*at].as_str()).collect();
+        let (last, handler) = *cycle.last()?;
+        let (path, calls) = graph.services[last].call_lists().swap_remove(handler);
+        let index = calls.iter().position(is_feedback)?;
+        self.table = format!("graph.{}.{path}[{index}]", graph.names[last]);
+        let mut names: Vec<&str> = cycle.iter().map(|(at, _)| graph.names[*at].as_str()).collect();
+        names.dedup();
         let help = "lower `probability` until a request returns less than once on average";
         self.reject("to", &format!("unbounded cycle of calls through {}", names.join(", ")), help);
         Some(())
@@ -219,9 +280,12 @@ pub(super) fn size(config: &Config, clients: u32) -> Option<ConfigDiagnostic> {
             _ => replicas,
         }
     };
-    let of = |one: &Service| u64::from(one.replicas) * one.calls.iter().map(entries).sum::<u64>();
+    let of = |at: usize| {
+        let edges = config.edges(Some(at));
+        u64::from(graph.services[at].replicas) * edges.iter().map(entries).sum::<u64>()
+    };
     let of_clients = u64::from(clients) * entries(&config.client);
-    let total = of_clients + graph.services.iter().map(of).sum::<u64>();
+    let total = of_clients + (0..graph.services.len()).map(of).sum::<u64>();
     let message =
         format!("the balancers need {total} entries; the limit is {MAX_BALANCER_ENTRIES}");
     (total > MAX_BALANCER_ENTRIES)
@@ -229,10 +293,13 @@ pub(super) fn size(config: &Config, clients: u32) -> Option<ConfigDiagnostic> {
 }
 
 pub(super) fn node_override(own: &Graph, common: &Graph) -> Option<ConfigDiagnostic> {
-    let shared = |service: &Service| (service.store, service.load_reports.is_some());
+    let shared = |service: &Service| {
+        let operations: Vec<_> = service.operations.iter().map(|one| one.name.clone()).collect();
+        (service.store, service.load_reports.is_some(), operations)
+    };
     let agrees = own.groups() == common.groups()
         && own.services.iter().map(shared).eq(common.services.iter().map(shared));
-    let message =
-        "all nodes must agree on the services and their `replicas`, `store` and `load_reports`";
+    let message = "all nodes must agree on the services, their `replicas`, `store` and \
+        `load_reports`, and the names of their operations";
     (!agrees).then(|| error("graph", message, "set these in [services.graph]"))
 }

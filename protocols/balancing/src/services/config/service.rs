@@ -8,6 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Edge;
+use super::handlers::ServiceOperation;
 use crate::load_balancing::ServiceTime;
 
 /// The maximum queue length, which bounds the memory of an overloaded replica.
@@ -28,7 +29,6 @@ pub(crate) struct Service {
     #[schemars(range(min = 1, max = 1_000_000))]
     pub(crate) cores: Option<u32>,
     /// Keep the worker during `calls`, like a thread-per-request server. Default false.
-    #[schemars(extend("x-requires" = { "calls": true }))]
     pub(crate) blocking: bool,
     /// Processing time, sampled for each attempt. Default 1ms.
     pub(crate) service_time: ServiceTime,
@@ -53,6 +53,10 @@ pub(crate) struct Service {
     pub(crate) slowdown: Option<Slowdown>,
     /// Calls to other services, in order. Default: none.
     pub(crate) calls: Vec<Edge>,
+    /// In place of `service_time`, `error_rate` and `calls`: several kinds of request, which share
+    /// the workers. Default: none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) operations: Vec<ServiceOperation>,
     /// Make at most one of `calls`, chosen by their probabilities. Default false: each is independent.
     pub(crate) exclusive: bool,
     /// Make each replica a read-through cache: a read that hits makes no calls. Default: no cache.
@@ -78,10 +82,20 @@ impl Default for Service {
             load_reports: None,
             slowdown: None,
             calls: Vec::new(),
+            operations: Vec::new(),
             exclusive: false,
             cache: None,
             store: None,
         }
+    }
+}
+
+impl Service {
+    /// The lists of calls, each with its path below the service's table.
+    pub(super) fn call_lists(&self) -> Vec<(String, &[Edge])> {
+        let operations = self.operations.iter().enumerate();
+        let nested = operations.map(|(at, one)| (format!("operations[{at}].calls"), &*one.calls));
+        nested.chain([("calls".to_owned(), &*self.calls)]).collect()
     }
 }
 

@@ -24,7 +24,8 @@ pub(super) fn edge(edge: &mut Edge, graph: &Graph, rng: &mut Stream) {
 
 pub(super) fn service(service: &mut Service, graph: &Graph, rng: &mut Stream) {
     service.discipline = choose(rng, &[Discipline::Fifo, Discipline::Lifo]);
-    service.calls.iter_mut().for_each(|call| edge(call, graph, rng));
+    let nested = service.operations.iter_mut().flat_map(|operation| &mut operation.calls);
+    service.calls.iter_mut().chain(nested).for_each(|call| edge(call, graph, rng));
     if let Some(cache) = &mut service.cache {
         cache.coalesce = choose(rng, &[false, true]);
         cache.invalidation = choose(rng, &[cache.invalidation, Invalidation::Broadcast]);
