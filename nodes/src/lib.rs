@@ -21,6 +21,8 @@ mod workload;
 
 pub use entry::ENTRY;
 pub use failure::NOT_REPEATABLE;
+#[doc(hidden)]
+pub use process::hosted::{HostedOutput, HostedProcess};
 pub use program::Program;
 
 /// Locks a mutex, ignoring poisoning.

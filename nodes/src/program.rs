@@ -12,6 +12,7 @@ use rehearsal_sim::simulation::Digest;
 
 use crate::interpreter::Interpreter;
 use crate::process::Process;
+use crate::process::hosted::Spawn;
 use crate::{entry, lock};
 
 thread_local! {
@@ -31,6 +32,8 @@ pub(crate) struct Shared {
     path: PathBuf,
     fingerprint: Digest,
     pub(crate) interpreter: Option<Interpreter>,
+    /// Starts the nodes, in place of child processes.
+    pub(crate) host: Option<Spawn>,
     /// Set once the program has asked for the lockstep extension, and so needs no launcher.
     pub(crate) speaks_lockstep: AtomicBool,
     pub(crate) idle_launchers: Mutex<Vec<Process>>,
@@ -63,10 +66,25 @@ impl Program {
             path: std::path::absolute(path)?,
             fingerprint,
             interpreter,
+            host: None,
             speaks_lockstep: AtomicBool::new(false),
             idle_launchers: Mutex::default(),
         };
         Ok(Program { shared: Arc::new(shared), allows_real_time: true })
+    }
+
+    /// A program whose nodes the caller runs, in virtual time only. Not a stable API.
+    #[doc(hidden)]
+    pub fn hosted(spawn: Spawn) -> Program {
+        let shared = Shared {
+            path: PathBuf::new(),
+            fingerprint: Digest::default(),
+            interpreter: None,
+            host: Some(spawn),
+            speaks_lockstep: AtomicBool::new(false),
+            idle_launchers: Mutex::default(),
+        };
+        Program { shared: Arc::new(shared), allows_real_time: false }
     }
 
     /// Makes a run that needs the real clock fail with the violation `node_protocol`.

@@ -87,14 +87,16 @@ impl Driver {
     ) -> Result<(), Failure> {
         let (shared, seed) = (self.program.shared.clone(), self.seed);
         let is_direct = session.is_real_time || shared.speaks_lockstep.load(Ordering::Relaxed);
-        if shared.interpreter.is_some() && !is_direct {
+        if (shared.interpreter.is_some() || shared.host.is_some()) && !is_direct {
             if session.config.real_time {
                 return Err(Failure::NeedsRealTime("runs with maelstrom.real_time".to_owned()));
             }
             self.spawn(true, session)?;
             let is_reusable =
                 matches!(self.first_line(limit)?, Line::Launched { is_reusable: true });
-            self.process().group.forks = is_reusable;
+            if let Some(child) = self.process().child() {
+                child.group.forks = is_reusable;
+            }
             let result = self.lockstep(step, limit);
             if !step.sent.first().is_some_and(Envelope::requests_lockstep) {
                 self.is_reusable = !session.config.log_stderr;
@@ -122,11 +124,11 @@ impl Driver {
 
     fn spawn(&mut self, with_launcher: bool, session: &Session) -> Result<(), Failure> {
         let idle = with_launcher.then(|| lock(&self.program.shared.idle_launchers).pop()).flatten();
-        let process = idle
-            .map_or_else(|| Process::spawn(self.program.command(with_launcher)), Ok)
+        let mut process = idle
+            .map_or_else(|| Process::spawn(&self.program, with_launcher), Ok)
             .map_err(|error| Failure::Exited(format!("could not be started: {error}")))?;
-        if session.config.log_stderr {
-            process.stderr.echo_as(&self.name);
+        if let Some(child) = process.child().filter(|_| session.config.log_stderr) {
+            child.stderr.echo_as(&self.name);
         }
         self.process = Some(process);
         Ok(())
@@ -210,9 +212,8 @@ fn not_negotiated() -> Failure {
 
 impl Drop for Driver {
     fn drop(&mut self) {
-        if let Some(process) =
-            self.process.take_if(|process| process.group.forks && self.is_reusable)
-        {
+        let forks = |process: &mut Process| process.child().is_some_and(|child| child.group.forks);
+        if let Some(process) = self.process.take_if(|process| forks(process) && self.is_reusable) {
             process.write("reset".to_owned());
             lock(&self.program.shared.idle_launchers).push(process);
         }

@@ -1,61 +1,57 @@
-//! A child process with line-based pipes that never block the simulation indefinitely.
+//! A running program, with line-based input and output.
 
+mod child;
 mod driver;
 mod group;
+pub(crate) mod hosted;
 mod stderr;
 mod watchdog;
 
 use std::collections::VecDeque;
-use std::io::{self, BufRead, Read, Write};
-use std::process::{Command, Stdio};
-use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
+use std::io::{self, BufRead};
 use std::thread;
-use std::time::Duration;
 
+use self::child::Child;
 pub(crate) use self::driver::{Driver, Step};
-use self::group::Group;
-use self::stderr::Stderr;
+use self::hosted::HostedProcess;
 use self::watchdog::Watchdog;
+use crate::Program;
 use crate::failure::Failure;
 
 const MAX_STEP_BYTES: usize = 16 << 20;
 const CHUNK_BYTES: usize = 1 << 16;
 
 pub(crate) struct Process {
-    group: Group,
-    stdin: Sender<String>,
-    stdout: Receiver<Vec<u8>>,
-    stderr: Stderr,
+    backend: Backend,
     unread: VecDeque<u8>,
     partial_line: Vec<u8>,
     step_bytes: usize,
 }
 
+enum Backend {
+    Child(Child),
+    Hosted(Box<dyn HostedProcess>),
+}
+
 impl Process {
-    fn spawn(mut command: Command) -> io::Result<Process> {
-        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-        let mut group = Group::spawn(command)?;
-        let mut input = group.child.stdin.take().expect("stdin is piped");
-        let mut output = group.child.stdout.take().expect("stdout is piped");
-        let stderr = Stderr::collect(group.child.stderr.take().expect("stderr is piped"))?;
-        let (stdin, lines) = mpsc::channel::<String>();
-        background(Box::new(move || {
-            // Ignore write errors: if the process has exited, `Process::read` reports it.
-            let _ = lines.iter().try_for_each(|line| input.write_all(line.as_bytes()));
-        }))?;
-        let (chunks, stdout) = mpsc::sync_channel(256);
-        background(Box::new(move || {
-            let mut buffer = vec![0; CHUNK_BYTES];
-            while let Ok(size @ 1..) = output.read(&mut buffer)
-                && chunks.send(buffer[..size].to_vec()).is_ok()
-            {}
-        }))?;
-        let (unread, partial_line) = Default::default();
-        Ok(Process { group, stdin, stdout, stderr, unread, partial_line, step_bytes: 0 })
+    fn spawn(program: &Program, with_launcher: bool) -> io::Result<Process> {
+        let backend = match program.shared.host {
+            Some(spawn) => Backend::Hosted(spawn(with_launcher)),
+            None => Backend::Child(Child::spawn(program.command(with_launcher))?),
+        };
+        Ok(Process { backend, unread: VecDeque::new(), partial_line: Vec::new(), step_bytes: 0 })
+    }
+
+    /// The child process, unless the program is hosted.
+    fn child(&mut self) -> Option<&mut Child> {
+        if let Backend::Child(child) = &mut self.backend { Some(child) } else { None }
     }
 
     fn write(&self, line: String) {
-        let _ = self.stdin.send(line + "\n");
+        match &self.backend {
+            Backend::Child(child) => drop(child.stdin.send(line + "\n")),
+            Backend::Hosted(process) => process.write(&(line + "\n")),
+        }
     }
 
     /// Returns the next line that is not blank. Without a watchdog, it does not wait for one.
@@ -74,41 +70,26 @@ impl Process {
                 }
                 return Ok(Some(line));
             }
-            let wait = if watchdog.is_some() { Watchdog::INTERVAL } else { Duration::ZERO };
-            match self.stdout.recv_timeout(wait) {
-                Ok(chunk) => self.unread = chunk.into(),
-                Err(RecvTimeoutError::Disconnected) => return Err(self.exit()),
-                // The program has exited, but one of its children may still hold the pipe open.
-                Err(_) if self.group.has_exited() => self.group.kill(),
-                Err(_) if watchdog.is_none() => return Ok(None),
-                Err(_) => {}
-            }
-            if let Some(watchdog) = &mut watchdog {
-                watchdog.check(self.group.id())?;
-            }
+            let chunk = match (&mut self.backend, watchdog.as_deref_mut()) {
+                (Backend::Child(child), watchdog) => child.receive(watchdog)?,
+                (Backend::Hosted(process), watchdog) => watchdog
+                    .map(|watchdog| hosted::receive(&mut **process, watchdog))
+                    .transpose()?,
+            };
+            let Some(chunk) = chunk else { return Ok(None) };
+            self.unread = chunk.into();
         }
-    }
-
-    /// Determines why stdout has closed. Waits briefly for the process to exit, to report its
-    /// status.
-    fn exit(&mut self) -> Failure {
-        let mut watchdog = Watchdog::new(Duration::from_secs(1));
-        while watchdog.check(self.group.id()).is_ok() {
-            if let Ok(Some(status)) = self.group.child.try_wait() {
-                return Failure::Exited(match status.code() {
-                    Some(code) => format!("exited with code {code}"),
-                    None => format!("was killed by {status}"),
-                });
-            }
-            thread::sleep(Duration::from_millis(1));
-        }
-        Failure::Exited("closed its stdout".to_owned())
     }
 
     /// Kills the process and returns the last lines of its stderr.
-    fn kill(mut self) -> Vec<String> {
-        self.group.kill();
-        self.stderr.tail()
+    fn kill(self) -> Vec<String> {
+        match self.backend {
+            Backend::Child(mut child) => {
+                child.group.kill();
+                child.stderr.tail()
+            }
+            Backend::Hosted(process) => stderr::tail_of(&process.stderr()),
+        }
     }
 }
 

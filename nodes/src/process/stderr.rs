@@ -45,6 +45,13 @@ impl Log {
     }
 }
 
+/// The last lines of a hosted program's stderr.
+pub(super) fn tail_of(text: &str) -> Vec<String> {
+    let mut log = Log::default();
+    text.lines().for_each(|line| log.push(line.trim_end()));
+    log.tail.into()
+}
+
 impl Stderr {
     pub(super) fn collect(pipe: ChildStderr) -> io::Result<Stderr> {
         let log = Arc::<Mutex<Log>>::default();

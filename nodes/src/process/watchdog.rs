@@ -11,8 +11,9 @@ use crate::failure::Failure;
 const TICK: Duration = Duration::from_millis(10);
 
 pub(super) struct Watchdog {
-    limit: Duration,
-    sampled: Instant,
+    pub(super) limit: Duration,
+    /// `None` on WebAssembly, which has no clock. There the host enforces the limit.
+    sampled: Option<Instant>,
     samples: u32,
     blocked_samples: u32,
     first_ticks: Option<u32>,
@@ -24,7 +25,7 @@ impl Watchdog {
     pub(super) fn new(limit: Duration) -> Watchdog {
         Watchdog {
             limit,
-            sampled: Instant::now(),
+            sampled: (!cfg!(target_family = "wasm")).then(Instant::now),
             samples: 0,
             blocked_samples: 0,
             first_ticks: None,
@@ -32,10 +33,10 @@ impl Watchdog {
     }
 
     pub(super) fn check(&mut self, group: u32) -> Result<(), Failure> {
-        if self.sampled.elapsed() < Self::INTERVAL {
+        if self.sampled.is_none_or(|sampled| sampled.elapsed() < Self::INTERVAL) {
             return Ok(());
         }
-        self.sampled = Instant::now();
+        self.sampled = Some(Instant::now());
         self.samples += 1;
         let usage = usage(group);
         let mut cpu = Duration::ZERO;
@@ -46,10 +47,13 @@ impl Watchdog {
         let backstop = self.limit * if usage.is_some() { 150 } else { 10 };
         let busy_or_blocked = cpu + Self::INTERVAL * self.blocked_samples;
         if busy_or_blocked > self.limit || Self::INTERVAL * self.samples > backstop {
-            let text = "looped or blocked for longer than maelstrom.step_limit";
-            return Err(Failure::Hung(text.to_owned()));
+            return Err(Self::expired());
         }
         Ok(())
+    }
+
+    pub(super) fn expired() -> Failure {
+        Failure::Hung("looped or blocked for longer than maelstrom.step_limit".to_owned())
     }
 }
 

@@ -1,0 +1,80 @@
+//! A child process with pipes that never block the simulation indefinitely.
+
+use std::io::{self, Read, Write};
+use std::process::{Command, Stdio};
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
+use std::thread;
+use std::time::Duration;
+
+use super::group::Group;
+use super::stderr::Stderr;
+use super::{CHUNK_BYTES, Watchdog, background};
+use crate::failure::Failure;
+
+pub(super) struct Child {
+    pub(super) group: Group,
+    pub(super) stdin: Sender<String>,
+    stdout: Receiver<Vec<u8>>,
+    pub(super) stderr: Stderr,
+}
+
+impl Child {
+    pub(super) fn spawn(mut command: Command) -> io::Result<Child> {
+        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        let mut group = Group::spawn(command)?;
+        let mut input = group.child.stdin.take().expect("stdin is piped");
+        let mut output = group.child.stdout.take().expect("stdout is piped");
+        let stderr = Stderr::collect(group.child.stderr.take().expect("stderr is piped"))?;
+        let (stdin, lines) = mpsc::channel::<String>();
+        background(Box::new(move || {
+            // Ignore write errors: if the process has exited, `Child::receive` reports it.
+            let _ = lines.iter().try_for_each(|line| input.write_all(line.as_bytes()));
+        }))?;
+        let (chunks, stdout) = mpsc::sync_channel(256);
+        background(Box::new(move || {
+            let mut buffer = vec![0; CHUNK_BYTES];
+            while let Ok(size @ 1..) = output.read(&mut buffer)
+                && chunks.send(buffer[..size].to_vec()).is_ok()
+            {}
+        }))?;
+        Ok(Child { group, stdin, stdout, stderr })
+    }
+
+    /// Returns more of stdout, which may be nothing yet. Without a watchdog, it returns `None`
+    /// instead of waiting.
+    pub(super) fn receive(
+        &mut self,
+        watchdog: Option<&mut Watchdog>,
+    ) -> Result<Option<Vec<u8>>, Failure> {
+        let wait = if watchdog.is_some() { Watchdog::INTERVAL } else { Duration::ZERO };
+        let mut output = Vec::new();
+        match self.stdout.recv_timeout(wait) {
+            Ok(chunk) => output = chunk,
+            Err(RecvTimeoutError::Disconnected) => return Err(self.exit()),
+            // The program has exited, but one of its children may still hold the pipe open.
+            Err(_) if self.group.has_exited() => self.group.kill(),
+            Err(_) if watchdog.is_none() => return Ok(None),
+            Err(_) => {}
+        }
+        if let Some(watchdog) = watchdog {
+            watchdog.check(self.group.id())?;
+        }
+        Ok(Some(output))
+    }
+
+    /// Determines why stdout has closed. Waits briefly for the process to exit, to report its
+    /// status.
+    fn exit(&mut self) -> Failure {
+        let mut watchdog = Watchdog::new(Duration::from_secs(1));
+        while watchdog.check(self.group.id()).is_ok() {
+            if let Ok(Some(status)) = self.group.child.try_wait() {
+                return Failure::Exited(match status.code() {
+                    Some(code) => format!("exited with code {code}"),
+                    None => format!("was killed by {status}"),
+                });
+            }
+            thread::sleep(Duration::from_millis(1));
+        }
+        Failure::Exited("closed its stdout".to_owned())
+    }
+}
