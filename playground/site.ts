@@ -1,7 +1,7 @@
 // Compiles the WebAssembly modules and assembles the static site.
 
 import { execFileSync } from "node:child_process";
-import { copyFileSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { copyFileSync, existsSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { gzipSync } from "node:zlib";
 
@@ -33,8 +33,17 @@ function licences(files: string[]): string {
   return [`rehearsal\n\n${readFileSync("../LICENSE-MIT", "utf8")}`, ...texts].join("\n");
 }
 
+/** The native binary: the one that `REHEARSAL` names, or else the release build. */
+function nativeBinary(): string {
+  const named = process.env["REHEARSAL"];
+  if (named) return named;
+  const binary = join(target, "release", "rehearsal");
+  if (!existsSync(binary)) execFileSync("cargo", ["build", "--locked", "--release", "--bin", "rehearsal", "--target-dir", target], { cwd: "..", stdio: "inherit" });
+  return binary;
+}
+
 rmSync(site, { recursive: true, force: true });
-mkdirSync(site, { recursive: true });
+execFileSync(nativeBinary(), ["gallery", "--course", "--site", "--out", site], { stdio: "inherit" });
 
 const engine = await instantiate(await WebAssembly.compile(buildModule()));
 engine(null, (reply) => {
@@ -46,5 +55,5 @@ engine(null, (reply) => {
 const entryPoints = ["src/main.ts", "src/worker.ts", "src/style.css"];
 const { metafile } = buildSync({ entryPoints, outdir: site, bundle: true, minify: true, target: "es2022", metafile: true });
 writeFileSync(join(site, "licences.txt"), licences(Object.keys(metafile.inputs)));
-copyFileSync("src/index.html", join(site, "index.html"));
+copyFileSync("src/index.html", join(site, "playground.html"));
 console.log(`The playground is in ${site}`);

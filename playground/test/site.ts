@@ -15,7 +15,7 @@ export const library = JSON.parse(readAsset("library.json").toString()) as Bundl
 
 /** Runs the native binary and returns its standard output. */
 export function native(...args: string[]): string {
-  const { stdout, stderr, error } = spawnSync(join(target, "release", "rehearsal"), args, { encoding: "utf8" });
+  const { stdout, stderr, error } = spawnSync(process.env["REHEARSAL"] ?? join(target, "release", "rehearsal"), args, { encoding: "utf8" });
   if (!stdout) throw error ?? new Error(stderr);
   return stdout;
 }
