@@ -5,10 +5,13 @@ use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
-/// Folders that are not scenario topics, in addition to [`PROGRAMS`] and [`CHECKS`].
+/// Folders that are not scenario topics, in addition to [`PROGRAMS`], [`CHALLENGES`] and
+/// [`CHECKS`].
 const OTHERS: &[&str] = &["exercises", "gallery", "results", "src", "target", "tests"];
 /// The folder of the scenarios that need an external program.
 const PROGRAMS: &str = "maelstrom";
+/// The folder of the Gossip Glomers challenges, which also need an external program.
+const CHALLENGES: &str = "glomers";
 /// The folder of the validation checks, which has one subfolder per topic.
 const CHECKS: &str = "validation";
 
@@ -16,7 +19,7 @@ fn main() -> io::Result<()> {
     let root = PathBuf::from(env::var_os("CARGO_MANIFEST_DIR").expect("Cargo sets this variable"));
     let out = PathBuf::from(env::var_os("OUT_DIR").expect("Cargo sets this variable"));
     let (mut all, mut bases, mut data) = (String::new(), String::new(), String::new());
-    let mut programs = String::new();
+    let (mut programs, mut challenges) = (String::new(), String::new());
     for topic in
         topics(&root)?.iter().filter(|name| *name != CHECKS && !OTHERS.contains(&name.as_str()))
     {
@@ -25,6 +28,7 @@ fn main() -> io::Result<()> {
                 stem if stem.ends_with(".csv") => &mut data,
                 stem if stem.starts_with('_') => &mut bases,
                 _ if topic == PROGRAMS => &mut programs,
+                _ if topic == CHALLENGES => &mut challenges,
                 _ => &mut all,
             };
             list.push_str(&bundled);
@@ -47,6 +51,8 @@ fn main() -> io::Result<()> {
          pub const ALL: &[Bundled] = &[\n{all}];\n\
          /// The scenarios that need an external program, which [`ALL`] omits.\n\
          pub const PROGRAMS: &[Bundled] = &[\n{programs}];\n\
+         /// The Gossip Glomers challenges, which also need an external program.\n\
+         pub const CHALLENGES: &[Bundled] = &[\n{challenges}];\n\
          /// The base files for `extends`. Their names start with an underscore.\n\
          pub(crate) const BASES: &[Bundled] = &[\n{bases}];\n\
          /// The check files of `rehearsal validate`, sorted by name.\n\

@@ -73,6 +73,9 @@ impl Client {
     }
 
     pub(crate) fn step(&mut self, input: Input<Node>, fx: &mut Fx<'_>) {
+        if matches!(input, Input::Timer(Timer::FinalReads)) {
+            self.session.are_final_reads_due.set(true);
+        }
         match input {
             Input::Call { id, operation } => self.queue.push_back((id, operation)),
             Input::Message { from, body: Message(_, reply) } => {

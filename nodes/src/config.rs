@@ -1,7 +1,7 @@
 //! The `[maelstrom]` table.
 
 use rehearsal_sim::check::transactions::Level;
-use rehearsal_sim::protocol::{self, ConfigDiagnostic};
+use rehearsal_sim::protocol::{self, ConfigDiagnostic, NodePosition};
 use rehearsal_sim::time::Span;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -19,13 +19,26 @@ pub(crate) struct Config {
     pub(crate) consistency: Option<String>,
     /// The neighbors that the broadcast workload suggests.
     pub(crate) topology: Topology,
-    /// Whether programs know the last server as `n0`, so that IDs start at 0 as in Maelstrom.
+    /// Whether the last server is named `n0`, so that IDs start at 0 as in Maelstrom.
     pub(crate) zero_based_ids: bool,
     /// How long a client waits for a reply.
     pub(crate) timeout: Span,
     /// Whether an `isolate = "minority"` that recurs without a limit varies in length, isolates each
     /// server in turn and outlasts the last request.
     pub(crate) nemesis: bool,
+    /// Whether that fault follows Maelstrom's schedule instead: partitions of random shapes, whose
+    /// lengths and gaps are uniform from 0 to twice the fault's. Their availability is not checked.
+    pub(crate) random_partitions: bool,
+    /// Whether each client waits for a reply before its next request, as in Maelstrom. The rate then
+    /// drops while all clients wait.
+    pub(crate) blocking_clients: bool,
+    /// The maximum number of reads and writes in a transaction.
+    #[schemars(range(min = 1, max = 1000))]
+    pub(crate) max_txn_length: u64,
+    /// For kafka and transactions, the number of writes after which a new key replaces a key.
+    /// Unlimited by default.
+    #[schemars(range(min = 1))]
+    pub(crate) max_writes_per_key: Option<u64>,
     /// For sets, counters, broadcast and kafka, the quiet period before the final reads.
     pub(crate) recovery: Span,
     /// For sets, counters and broadcast, whether servers that are down at the end need no final read,
@@ -65,6 +78,11 @@ impl Workload {
 
     pub(crate) fn has_keys(self) -> bool {
         matches!(self, Self::LinKv | Self::Kafka | Self::TxnRwRegister | Self::TxnListAppend)
+    }
+
+    /// Whether clients add elements to a set.
+    pub(crate) fn has_elements(self) -> bool {
+        matches!(self, Self::Broadcast | Self::GSet)
     }
 
     /// Whether every server must end with the same value.
@@ -116,6 +134,10 @@ impl Default for Config {
             zero_based_ids: false,
             timeout: Span::secs(5),
             nemesis: false,
+            random_partitions: false,
+            blocking_clients: false,
+            max_txn_length: 4,
+            max_writes_per_key: None,
             recovery: Span::secs(10),
             survivors_only: false,
             step_limit: Span::secs(2),
@@ -140,8 +162,16 @@ impl protocol::Config for Config {
     const STARTER: Option<&'static str> = Some(
         "\n[maelstrom]               # run this file with --bin PROGRAM\n\
          workload = \"lin-kv\"\n\
-         zero_based_ids = true     # programs know the last server as n0\n",
+         zero_based_ids = true     # the last server is named n0\n",
     );
+
+    // Results use the names that programs see.
+    const NODE_NAME: Option<fn(&Config, NodePosition) -> Option<String>> =
+        Some(|config, (role, number, count)| match role {
+            0 if config.zero_based_ids && number == count => Some("n0".to_owned()),
+            1 => Some(format!("c{number}")),
+            _ => None,
+        });
 
     fn review(&self, _: Span) -> Vec<ConfigDiagnostic> {
         let Some(workload) = self.workload else {
@@ -163,7 +193,15 @@ impl protocol::Config for Config {
                 remarks.push(error(key, &format!("`{key}` is out of range"), &help));
             }
         }
+        if self.nemesis && self.random_partitions {
+            let message = "`nemesis` and `random_partitions` are different schedules";
+            remarks.push(error("random_partitions", message, "set one of them to false"));
+        }
+        let rotates = workload.has_transactions() || workload == Workload::Kafka;
+        let has_own_length = self.max_txn_length != default.max_txn_length;
         for (key, is_ignored) in [
+            ("max_txn_length", has_own_length && !workload.has_transactions()),
+            ("max_writes_per_key", self.max_writes_per_key.is_some() && !rotates),
             ("consistency", self.consistency.is_some() && !workload.has_transactions()),
             ("topology", self.topology != default.topology && workload != Workload::Broadcast),
             ("recovery", self.recovery != default.recovery && !workload.has_final_reads()),

@@ -14,11 +14,11 @@ use rehearsal_sim::time::{SimTime, Span};
 use crate::client::FINAL_READS;
 use crate::config::{Config, Workload};
 use crate::failure::Failure;
-use crate::lag;
 use crate::nemesis::Nemesis;
 use crate::protocol::Node;
 use crate::session::Session;
 use crate::workload::{AVAILABLE, VALID_HISTORY};
+use crate::{lag, logs};
 
 /// The protocol `maelstrom`. Its servers run the [current](crate::Program::current) program.
 pub static ENTRY: Entry = Entry { run, twins, stage, ..ENGINE };
@@ -29,8 +29,12 @@ const ENGINE: Entry = Entry { twins, ..Entry::shared::<Node>() };
 fn prepare(plan: &Plan, seed: u64, is_real_time: bool) -> (Plan, Rc<Session>) {
     let config: &Config = plan.config.0.downcast_ref().expect("the plan's protocol is maelstrom");
     let mut plan = plan.clone();
-    let workload = config.workload.filter(|_| config.nemesis);
-    let nemesis = workload.and_then(|workload| Nemesis::new(&plan, workload, seed));
+    plan.settings_mut().blocking_clients = config.blocking_clients;
+    let nemesis = match config.workload {
+        Some(workload) if config.nemesis => Nemesis::new(&plan, workload, seed),
+        Some(workload) if config.random_partitions => Nemesis::random(&plan, workload, seed),
+        _ => None,
+    };
     nemesis.iter().for_each(|nemesis| nemesis.apply(&mut plan));
     allow_unmet_faults(&mut plan);
     if config.workload.is_some_and(Workload::has_final_reads) {
@@ -70,6 +74,7 @@ fn attempt(
     is_real_time: bool,
 ) -> (Record, Rc<Session>) {
     let (plan, session) = prepare(plan, seed, is_real_time);
+    logs::clear();
     let mut record = session.enter(|| (ENGINE.run)(&plan, seed, watch));
     adjust(&mut record, &session);
     (record, session)

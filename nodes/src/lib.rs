@@ -9,6 +9,7 @@ mod entry;
 mod failure;
 mod interpreter;
 mod lag;
+mod logs;
 mod message;
 mod nemesis;
 mod process;
@@ -21,6 +22,8 @@ mod workload;
 
 pub use entry::ENTRY;
 pub use failure::NOT_REPEATABLE;
+#[doc(hidden)]
+pub use logs::{NodeLogs, capture_stderr};
 #[doc(hidden)]
 pub use process::hosted::{HostedOutput, HostedProcess};
 pub use program::Program;

@@ -1,6 +1,6 @@
 //! The nemesis (Jepsen's term for a fault injector) replaces a recurring partition with individual
-//! partitions. It schedules them backwards from the end of the workload, which a scenario file
-//! cannot do.
+//! partitions. It either schedules them backwards from the end of the workload or mixes their
+//! shapes as Maelstrom does. A scenario file can do neither.
 
 use rehearsal_sim::distribution::Distribution;
 use rehearsal_sim::plan::{Fault, FaultCheck, Plan, PlannedFault, Target, When};
@@ -15,10 +15,15 @@ use crate::config::Workload;
 /// each update only once, after a delay, does not converge.
 const OVERHANG: Span = Span::secs(2);
 const MIN_GAP: Span = Span::secs(1);
+/// The shortest mean length of a random partition, which bounds the size of the schedule.
+const MIN_MEAN_LENGTH: Span = Span::millis(10);
+/// How many random schedules are tried to find one that ends in a partition.
+const MAX_SCHEDULES: u32 = 20;
 
 pub(crate) struct Partition {
     pub(crate) from: SimTime,
     pub(crate) to: SimTime,
+    /// Empty for a ring, in which each server reaches a different majority.
     pub(crate) isolated: Vec<NodeId>,
 }
 
@@ -43,13 +48,52 @@ fn recurrence(planned: &PlannedFault) -> Option<(SimTime, Span, Span)> {
     (planned.fault == minority).then_some((start, every, planned.lasts?))
 }
 
+/// The index and the [`recurrence`] of the fault to replace, and the servers.
+fn find(plan: &Plan) -> Option<(usize, (SimTime, Span, Span), Vec<NodeId>)> {
+    let (fault, times) =
+        plan.faults.iter().enumerate().find_map(|(at, one)| Some((at, recurrence(one)?)))?;
+    let count = plan.nodes.iter().take_while(|node| node.role == 0).count();
+    Some((fault, times, (0..).map(NodeId).take(count).collect()))
+}
+
 impl Nemesis {
+    /// Schedules partitions as Jepsen's `partition-package` does. Each isolates one server, a third
+    /// or half of them, or forms a ring. Returns `None` in the same cases as [`Nemesis::new`].
+    pub(crate) fn random(plan: &Plan, workload: Workload, seed: u64) -> Option<Nemesis> {
+        let (fault, (start, every, length), mut servers) = find(plan)?;
+        let count = Some(servers.len()).filter(|count| *count > 1)?;
+        let end = SimTime(plan.heal.map_or(u64::MAX, |heal| heal.0).min(plan.duration.0));
+        let mut rng = Stream::new(Seed(seed), Purpose::Fault, 0);
+        let [length, gap] = [length.max(MIN_MEAN_LENGTH).0, every.0.saturating_sub(length.0)]
+            .map(|mean| SpanRange { lo: Span(1), hi: Span(mean.saturating_mul(2).max(2)) });
+        let ring = usize::from(count < 3);
+        let sizes = [1, ((count - 1) / 3).max(1), count / 2, ring];
+        let mut partitions = Vec::new();
+        for _ in 0..MAX_SCHEDULES {
+            partitions.clear();
+            let mut from = start;
+            while from < end {
+                let to = from.after(rng.span_in(length)).min(end);
+                rng.shuffle(&mut servers);
+                let mut isolated = servers[..sizes[rng.index(sizes.len())]].to_vec();
+                isolated.sort_unstable();
+                partitions.push(Partition { from, to, isolated });
+                from = to.after(rng.span_in(gap));
+            }
+            // Requests after the last partition can repair a program that never retries, so choose
+            // a schedule without them if the final reads are checked.
+            if !workload.has_final_reads() || partitions.last().is_none_or(|last| last.to == end) {
+                break;
+            }
+        }
+        Some(Nemesis { fault, end, partitions })
+    }
+
     /// Schedules the partitions. Returns `None` if the plan has no fault that `recurrence` accepts,
     /// or too few servers to partition.
     pub(crate) fn new(plan: &Plan, workload: Workload, seed: u64) -> Option<Nemesis> {
-        let (fault, (start, every, length)) =
-            plan.faults.iter().enumerate().find_map(|(at, one)| Some((at, recurrence(one)?)))?;
-        let count = plan.nodes.iter().take_while(|node| node.role == 0).count();
+        let (fault, (start, every, length), mut servers) = find(plan)?;
+        let count = servers.len();
         let needs_majority = workload == Workload::LinKv;
         if count < 2 + usize::from(needs_majority) {
             return None;
@@ -62,7 +106,6 @@ impl Nemesis {
             _ => SimTime(plan.duration.0),
         };
         let mut rng = Stream::new(Seed(seed), Purpose::Fault, 0);
-        let mut servers: Vec<NodeId> = (0..).map(NodeId).take(count).collect();
         rng.shuffle(&mut servers);
         let size = ((count - 1) / 2).max(1);
         let gap = Span(every.0.saturating_sub(length.0)).max(MIN_GAP);
@@ -87,7 +130,8 @@ impl Nemesis {
     pub(crate) fn apply(&self, plan: &mut Plan) {
         let faults = self.partitions.iter().map(|Partition { from, to, isolated }| {
             let groups = vec![vec![Target::Nodes(isolated.clone())], vec![Target::Others]];
-            PlannedFault::once(*from, Some(to.since(*from)), Fault::Partition(groups))
+            let fault = if isolated.is_empty() { Fault::Ring } else { Fault::Partition(groups) };
+            PlannedFault::once(*from, Some(to.since(*from)), fault)
         });
         plan.faults.splice(self.fault..=self.fault, faults);
         let shift =

@@ -20,7 +20,7 @@ use crate::message::{Kind, Message};
 use crate::server::Server;
 use crate::session::Session;
 use crate::workload::{
-    AVAILABLE, Api, Availability, Checker, PARTIAL_OUTAGE, Reply, Request, VALID_HISTORY,
+    AVAILABLE, Api, Availability, Checker, PARTIAL_OUTAGE, Reply, Request, VALID_HISTORY, figures,
 };
 
 pub(crate) type Fx<'a> = Effects<'a, Node>;
@@ -97,7 +97,7 @@ impl Monitor<Event> for Health {
     fn read(&mut self, note: &ObservedEvent<'_, Event>) -> Result<(), InvariantViolation> {
         match note.event {
             Event::Failed(server, failure) if failure.property() == self.0 => {
-                let message = failure.describe(&format!("n{}", server.0 + 1));
+                let message = failure.describe(&Session::current().server_id(*server));
                 Err(InvariantViolation { message, nodes: vec![*server] })
             }
             _ => Ok(()),
@@ -154,9 +154,23 @@ impl Protocol for Node {
         "host_dependent",
         "real_time_lag_ns",
         PARTIAL_OUTAGE,
+        figures::MESSAGES_PER_OP,
+        figures::STABLE_LATENCY[0].0,
+        figures::STABLE_LATENCY[1].0,
+        figures::STABLE_LATENCY[2].0,
+        figures::STABLE_LATENCY[3].0,
+        figures::STABLE,
+        figures::STALE,
+        figures::LOST,
+        figures::NEVER_READ,
     ];
     const KEY_FIGURES: &'static [(&'static str, &'static str)] = &[
         ("server_messages", "messages between servers"),
+        (figures::MESSAGES_PER_OP, "messages per operation (thousandths)"),
+        (figures::STABLE_LATENCY[0].0, "median stable latency"),
+        (figures::STABLE_LATENCY[3].0, "maximum stable latency"),
+        (figures::STALE, "stale values"),
+        (figures::LOST, "lost values"),
         ("real_time_lag_ns", "lag behind the real clock"),
     ];
     const RANKS: &'static [&'static str] = &["leader", "candidate", "follower"];
@@ -199,6 +213,9 @@ impl Protocol for Node {
                 let reply = session.services.borrow_mut().handle(&request, &mut |n| fx.pick(n));
                 let to = session.route(&request.src).filter(|(to, _)| *to != fx.me());
                 fx.count("service_requests", 1);
+                if to.is_none_or(|(_, kind)| kind != Kind::Reply) {
+                    session.count_internal_message();
+                }
                 fx.send(
                     to.map_or(from, |(to, _)| to),
                     Message(Kind::ServiceReply, request.reply(reply)),

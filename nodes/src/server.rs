@@ -163,6 +163,9 @@ impl Server {
             }),
             (_, Some((to, kind))) => {
                 fx.count("server_messages", u64::from(kind == Kind::Peer));
+                if kind != Kind::Reply {
+                    self.session.count_internal_message();
+                }
                 fx.send_synced(to, Message(kind, message));
                 Ok(())
             }

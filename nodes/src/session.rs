@@ -17,7 +17,7 @@ use crate::message::Kind;
 use crate::nemesis::Nemesis;
 use crate::process::Driver;
 use crate::services::{self, Services};
-use crate::workload::FinalPolls;
+use crate::workload::{FinalPolls, KeyPool};
 
 thread_local! {
     static CURRENT: RefCell<Option<Rc<Session>>> = const { RefCell::new(None) };
@@ -35,6 +35,10 @@ pub(crate) struct Session {
     /// Whether the plan has faults besides the partitions of the nemesis.
     pub(crate) has_other_faults: bool,
     pub(crate) final_polls: RefCell<FinalPolls>,
+    pub(crate) keys: RefCell<KeyPool>,
+    /// The messages among servers and services before the final reads.
+    pub(crate) internal_messages: Cell<u64>,
+    pub(crate) are_final_reads_due: Cell<bool>,
     /// One per server; `None` while it is down.
     pub(crate) drivers: RefCell<Vec<Option<Driver>>>,
     /// The services' data. It lives in the session, so that it survives a crash of the service
@@ -70,6 +74,9 @@ impl Session {
             nemesis,
             has_other_faults: plan.faults.len() > partitions,
             final_polls: RefCell::default(),
+            keys: RefCell::new(KeyPool::new(plan, config)),
+            internal_messages: Cell::default(),
+            are_final_reads_due: Cell::default(),
             drivers: RefCell::new((0..count(0)).map(|_| None).collect()),
             services: RefCell::default(),
             events: Cell::default(),
@@ -91,7 +98,7 @@ impl Session {
         CURRENT.with_borrow(Clone::clone).expect("the catalog entry starts every run")
     }
 
-    /// The ID by which programs know a server.
+    /// The ID by which programs and results know a server.
     pub(crate) fn server_id(&self, server: NodeId) -> String {
         let number = server.0 + 1;
         format!("n{}", if self.config.zero_based_ids { number % self.servers } else { number })
@@ -100,6 +107,13 @@ impl Session {
     pub(crate) fn server_ids(&self) -> Vec<String> {
         let first = u32::from(!self.config.zero_based_ids);
         (first..first + self.servers).map(|number| format!("n{number}")).collect()
+    }
+
+    /// Counts a message towards the messages per operation. Our final reads last longer than
+    /// Maelstrom's, so the traffic during them is left out.
+    pub(crate) fn count_internal_message(&self) {
+        let count = u64::from(!self.are_final_reads_due.get());
+        self.internal_messages.set(self.internal_messages.get() + count);
     }
 
     /// Finds the destination of a program's message.

@@ -24,6 +24,7 @@ include!(concat!(env!("OUT_DIR"), "/library.rs"));
 pub(crate) fn find(name: &str) -> Option<&'static Bundled> {
     ALL.iter()
         .chain(PROGRAMS)
+        .chain(CHALLENGES)
         .chain(BASES)
         .chain(CHECK_SCENARIOS)
         .find(|bundled| bundled.name == name)

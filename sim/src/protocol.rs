@@ -239,6 +239,10 @@ pub trait Config:
     /// Declares the nodes of the first role in these settings instead of in `[cluster]`.
     const NODE_GROUPS: Option<fn(&Self) -> NodeGroups> = None;
 
+    /// Renames nodes in results. Scenarios accept both the new name and the default one.
+    #[doc(hidden)]
+    const NODE_NAME: Option<fn(&Self, NodePosition) -> Option<String>> = None;
+
     /// The TOML tables that `rehearsal new` writes instead of listing every default.
     const STARTER: Option<&'static str> = None;
 
@@ -291,6 +295,11 @@ impl NodeGroups {
         NodeGroups { table, groups }
     }
 }
+
+/// A node's role as an index into [`Role::ALL`], its number within that role starting at 1, and the
+/// size of the role.
+#[doc(hidden)]
+pub type NodePosition = (usize, usize, usize);
 
 /// The configuration of a protocol without settings.
 #[derive(Clone, Debug, Default, Serialize, serde::Deserialize, JsonSchema)]

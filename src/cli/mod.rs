@@ -18,6 +18,7 @@ mod idle;
 mod interrupt;
 mod junit;
 mod list;
+mod maelstrom;
 mod man;
 mod new;
 mod open;
@@ -130,6 +131,8 @@ enum Command {
     Exercise(exercise::Args),
     /// Grade one submission to an exercise, or a folder of submissions
     Grade(grade::Args),
+    /// Test a node program with Maelstrom's command line: `maelstrom test -w echo --bin ...`
+    Maelstrom(maelstrom::Args),
     /// Print the JSON Schema or the reference for scenario files
     Schema(schema::Args),
     /// Print a shell completion script
@@ -168,6 +171,7 @@ fn execute(catalog: &[Entry], args: Vec<OsString>, before_run: BeforeRun) -> Exi
     if let Some(called) = args.first() {
         options::remember_program(called);
     }
+    let args = maelstrom::repair_dashes(args);
     let parser = help::grouped(Cli::command());
     let matches = match parser.try_get_matches_from(redact::arguments(args, catalog)) {
         Ok(matches) => matches,
@@ -214,6 +218,7 @@ fn dispatch(catalog: &[Entry], command: &Command, before_run: BeforeRun) -> Resu
         Command::Gallery(args) => gallery::main(catalog, args),
         Command::Exercise(args) => exercise::main(catalog, args),
         Command::Grade(args) => grade::main(catalog, args),
+        Command::Maelstrom(args) => maelstrom::main(catalog, args, before_run),
         Command::Check(args) => check::main(args),
         Command::Script(args) => script::main(catalog, args),
         Command::Trace(args) => trace::main(catalog, args),

@@ -209,8 +209,9 @@ fn headline_and_measures(head: &RunSummary, wall_ns: u64, overrides: &str) -> St
             rounded(l.max)
         ));
     }
-    let figure = |one: &KeyFigure| match u64::try_from(one.value) {
-        Ok(ns) if is_span(&one.metric) => format!("{} {}", one.label, rounded(ns)),
+    let figure = |one: &KeyFigure| match (one.decimal(), u64::try_from(one.value)) {
+        (Some((label, value)), _) => format!("{label} {value}"),
+        (_, Ok(ns)) if is_span(&one.metric) => format!("{} {}", one.label, rounded(ns)),
         _ => format!("{} {}", one.label, one.value),
     };
     let figures: Vec<String> = head.key_figures().iter().map(figure).collect();

@@ -7,6 +7,7 @@ use std::time::Instant;
 
 use rehearsal_experiments::determinism;
 use rehearsal_experiments::host::Host;
+use rehearsal_nodes::{NodeLogs, capture_stderr};
 use rehearsal_scenarios::{Loaded, SwarmScenario, Variants};
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::RunOptions;
@@ -88,14 +89,17 @@ pub(crate) fn main(catalog: &[Entry], args: &Args, before_run: BeforeRun) -> Res
         super::bin::require_repeatable("--twice", &loaded, seed)?;
     }
     let drawn = exec::swarm_scenario(&loaded, seed)?;
-    let (mut record, wall_ns) = simulate(args, &loaded, seed)?;
+    let (mut record, wall_ns, logs) = simulate(args, &loaded, seed)?;
+    let has_logs = logs.iter().any(|(_, text)| !text.is_empty());
+    let shelf = shelf.with_node_logs(logs);
     let reproduce = args.scenario.reproduce(&record.head);
     versions::warn_if_changed(shelf.folder(), &loaded, &record.head, &reproduce);
     let results =
         results::put_run(&shelf, &record, drawn.as_ref(), Host::new(wall_ns, 1), &reproduce);
     if !args.json {
         // Print the results even if they could not be stored.
-        console::out(&text(args, &mut record, drawn.as_ref(), wall_ns, results.as_ref().ok()))?;
+        let stored = results.as_ref().ok();
+        console::out(&text(args, &mut record, drawn.as_ref(), wall_ns, stored, has_logs))?;
     }
     let results = results?;
     if args.json {
@@ -134,9 +138,9 @@ fn matrix(args: &Args, variants: Variants) -> Result<Exit, Failure> {
     variants::matrix::run(&request, variants, &args.export, args.verbose, args.open)
 }
 
-/// Runs the scenario, and checks determinism if `--twice` is given. Returns the record and the
-/// wall-clock time of the first run in nanoseconds.
-fn simulate(args: &Args, loaded: &Loaded, seed: u64) -> Result<(Record, u64), Failure> {
+/// Runs the scenario, and checks determinism if `--twice` is given. Returns the record, the
+/// wall-clock time of the first run in nanoseconds, and the stderr of its external programs.
+fn simulate(args: &Args, loaded: &Loaded, seed: u64) -> Result<(Record, u64, NodeLogs), Failure> {
     let plan = exec::plan(loaded, seed)?;
     let (_progress_guard, progress) = progress::for_run(&plan);
     let budget = args.scenario.check_budget;
@@ -150,12 +154,13 @@ fn simulate(args: &Args, loaded: &Loaded, seed: u64) -> Result<(Record, u64), Fa
         ..RunOptions::TRACED
     };
     let started = Instant::now();
-    let mut record = exec::run(&loaded.entry, &plan, seed, &watch)?;
+    let (record, logs) = capture_stderr(|| exec::run(&loaded.entry, &plan, seed, &watch));
+    let mut record = record?;
     let wall_ns = u64::try_from(started.elapsed().as_nanos()).unwrap_or(u64::MAX);
     if args.twice {
         determinism::check(loaded, &mut record, &watch, progress::start)?;
     }
-    Ok((record, wall_ns))
+    Ok((record, wall_ns, logs))
 }
 
 /// The terminal output of a single run.
@@ -165,6 +170,7 @@ fn text(
     drawn: Option<&SwarmScenario>,
     wall_ns: u64,
     results: Option<&Results>,
+    has_logs: bool,
 ) -> String {
     let mut text = drawn.map(print::drawn).unwrap_or_default();
     let found = record.head.violations.clone();
@@ -190,6 +196,10 @@ fn text(
     }
     if let Some(results) = results {
         text += &format!("report        {}\n", results::display_path(&results.report));
+        if has_logs {
+            let folder = results.report.with_file_name(results::NODE_LOGS);
+            text += &format!("stderr        {}\n", results::display_path(&folder));
+        }
         if drawn.is_some() {
             let file = results.report.with_file_name(results::GENERATED);
             text += &format!("scenario      {}\n", results::display_path(&file));

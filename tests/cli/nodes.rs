@@ -106,9 +106,9 @@ fn only_stored_state_survives_a_crash() {
 #[test]
 fn a_misbehaving_process_is_reported_with_its_stderr() {
     for (bug, property, text) in [
-        ("exits", "node_alive", "n1 exited with code 7"),
-        ("spins", "node_responsive", "n1 hung"),
-        ("blocks", "node_responsive", "n1 hung"),
+        ("exits", "node_alive", "n0 exited with code 7"),
+        ("spins", "node_responsive", "n0 hung"),
+        ("blocks", "node_responsive", "n0 hung"),
         ("floods", "node_protocol", "over 16 MiB"),
         ("logs", "node_protocol", "(logs belong on stderr): hello"),
         ("misroutes", "node_protocol", "unknown node `n9`"),

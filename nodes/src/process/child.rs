@@ -10,6 +10,7 @@ use super::group::Group;
 use super::stderr::Stderr;
 use super::{CHUNK_BYTES, Watchdog, background};
 use crate::failure::Failure;
+use crate::logs::Log;
 
 pub(super) struct Child {
     pub(super) group: Group,
@@ -19,12 +20,12 @@ pub(super) struct Child {
 }
 
 impl Child {
-    pub(super) fn spawn(mut command: Command) -> io::Result<Child> {
+    pub(super) fn spawn(mut command: Command, log: Option<Log>) -> io::Result<Child> {
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut group = Group::spawn(command)?;
         let mut input = group.child.stdin.take().expect("stdin is piped");
         let mut output = group.child.stdout.take().expect("stdout is piped");
-        let stderr = Stderr::collect(group.child.stderr.take().expect("stderr is piped"))?;
+        let stderr = Stderr::collect(group.child.stderr.take().expect("stderr is piped"), log)?;
         let (stdin, lines) = mpsc::channel::<String>();
         background(Box::new(move || {
             // Ignore write errors: if the process has exited, `Child::receive` reports it.

@@ -9,7 +9,7 @@ use super::{Process, Watchdog};
 use crate::failure::Failure;
 use crate::message::{Envelope, Line};
 use crate::session::Session;
-use crate::{Program, lock};
+use crate::{Program, lock, logs};
 
 /// How often the output of a real-time program is collected.
 const POLL: Span = Span::millis(2);
@@ -99,7 +99,7 @@ impl Driver {
             }
             let result = self.lockstep(step, limit);
             if !step.sent.first().is_some_and(Envelope::requests_lockstep) {
-                self.is_reusable = !session.config.log_stderr;
+                self.is_reusable = !session.config.log_stderr && logs::of(&self.name).is_none();
                 return result;
             }
             shared.speaks_lockstep.store(true, Ordering::Relaxed);
@@ -123,9 +123,11 @@ impl Driver {
     }
 
     fn spawn(&mut self, with_launcher: bool, session: &Session) -> Result<(), Failure> {
-        let idle = with_launcher.then(|| lock(&self.program.shared.idle_launchers).pop()).flatten();
+        let log = logs::of(&self.name);
+        let may_reuse = with_launcher && log.is_none();
+        let idle = may_reuse.then(|| lock(&self.program.shared.idle_launchers).pop()).flatten();
         let mut process = idle
-            .map_or_else(|| Process::spawn(&self.program, with_launcher), Ok)
+            .map_or_else(|| Process::spawn(&self.program, with_launcher, log), Ok)
             .map_err(|error| Failure::Exited(format!("could not be started: {error}")))?;
         if let Some(child) = process.child().filter(|_| session.config.log_stderr) {
             child.stderr.echo_as(&self.name);

@@ -17,6 +17,7 @@ use self::hosted::HostedProcess;
 use self::watchdog::Watchdog;
 use crate::Program;
 use crate::failure::Failure;
+use crate::logs::Log;
 
 const MAX_STEP_BYTES: usize = 16 << 20;
 const CHUNK_BYTES: usize = 1 << 16;
@@ -34,10 +35,10 @@ enum Backend {
 }
 
 impl Process {
-    fn spawn(program: &Program, with_launcher: bool) -> io::Result<Process> {
+    fn spawn(program: &Program, with_launcher: bool, log: Option<Log>) -> io::Result<Process> {
         let backend = match program.shared.host {
             Some(spawn) => Backend::Hosted(spawn(with_launcher)),
-            None => Backend::Child(Child::spawn(program.command(with_launcher))?),
+            None => Backend::Child(Child::spawn(program.command(with_launcher), log)?),
         };
         Ok(Process { backend, unread: VecDeque::new(), partial_line: Vec::new(), step_bytes: 0 })
     }

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use super::{CHUNK_BYTES, background};
 use crate::failure::excerpt;
-use crate::lock;
+use crate::{lock, logs};
 
 const TAIL_LINES: usize = 20;
 
@@ -22,6 +22,7 @@ pub(super) struct Stderr {
 struct Log {
     tail: VecDeque<String>,
     echo_as: Option<String>,
+    capture: Option<logs::Log>,
 }
 
 impl Log {
@@ -35,13 +36,18 @@ impl Log {
         if line.is_empty() {
             return;
         }
-        if let Some(name) = &self.echo_as {
-            let _ = writeln!(io::stderr(), "{name}: {}", line.replace(char::is_control, " "));
-        }
+        self.echo(line);
+        self.capture.iter().for_each(|capture| capture.push(line));
         if self.tail.len() == TAIL_LINES {
             self.tail.pop_front();
         }
         self.tail.push_back(excerpt(line));
+    }
+
+    fn echo(&self, line: &str) {
+        if let Some(name) = &self.echo_as {
+            let _ = writeln!(io::stderr(), "{name}: {}", line.replace(char::is_control, " "));
+        }
     }
 }
 
@@ -53,8 +59,8 @@ pub(super) fn tail_of(text: &str) -> Vec<String> {
 }
 
 impl Stderr {
-    pub(super) fn collect(pipe: ChildStderr) -> io::Result<Stderr> {
-        let log = Arc::<Mutex<Log>>::default();
+    pub(super) fn collect(pipe: ChildStderr, capture: Option<logs::Log>) -> io::Result<Stderr> {
+        let log = Arc::new(Mutex::new(Log { capture, ..Log::default() }));
         let shared = Arc::clone(&log);
         let reader = background(Box::new(move || {
             let (mut pipe, mut line) = (BufReader::new(pipe), Vec::new());
@@ -72,7 +78,7 @@ impl Stderr {
     pub(super) fn echo_as(&self, name: &str) {
         let mut log = lock(&self.log);
         log.echo_as = Some(name.to_owned());
-        std::mem::take(&mut log.tail).iter().for_each(|line| log.push(line));
+        log.tail.iter().for_each(|line| log.echo(line));
     }
 
     /// Returns the last lines. Waits about 3 s at most for the pipe to close, because a detached

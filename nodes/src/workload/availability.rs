@@ -93,8 +93,8 @@ impl Monitor<Event> for Availability {
         let is_due = |one: &&Partition| {
             one.to.since(one.from) >= LONG_PARTITION && one.to.0 <= run.elapsed().0
         };
-        let mut due = partitions.iter().filter(is_due);
-        due.try_for_each(|partition| self.check(partition, session.workload))?;
+        let mut due = partitions.iter().filter(|one| session.config.nemesis && is_due(one));
+        due.try_for_each(|partition| self.check(partition, &session))?;
         if session.workload.converges() && session.failure.get().is_none() {
             self.check_updates(partitions)?;
         }
@@ -148,8 +148,9 @@ impl Availability {
     fn check(
         &mut self,
         partition: &Partition,
-        workload: Workload,
+        session: &Session,
     ) -> Result<(), InvariantViolation> {
+        let workload = session.workload;
         let Partition { from, to, isolated } = partition;
         let mut counts = SortedMap::<Group, (usize, bool)>::new();
         for attempt in self.attempts.iter().filter(|one| (*from..*to).contains(&one.called)) {
@@ -173,7 +174,7 @@ impl Availability {
         else {
             return Ok(());
         };
-        let name = |server: &NodeId| format!("n{}", server.0 + 1);
+        let name = |server: &NodeId| session.server_id(*server);
         let (who, requests) = match group {
             Group::ReadsOf(server) => (name(&server), "reads".to_owned()),
             Group::Key(key) => ("the majority".to_owned(), format!("requests for key {key}")),

@@ -13,7 +13,7 @@ use rehearsal_sim::service::Outcome;
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::SimTime;
 
-use super::{Reply, Request, kafka, transactions};
+use super::{Reply, Request, figures, kafka, transactions};
 use crate::client::FINAL_READS;
 use crate::config::Workload;
 use crate::failure::excerpt;
@@ -82,6 +82,8 @@ impl Monitor<Event> for Checker {
 
     fn finish(&mut self, run: &mut Assessment) -> Result<(), InvariantViolation> {
         let session = Session::current();
+        let final_reads = self.final_reads.iter().map(|(_, at, reply)| (*at, reply));
+        figures::report(&self.history.calls, &Vec::from_iter(final_reads), &session, run);
         let reason = if session.failure.get().is_some() {
             "a program failed"
         } else if session.workload.converges() && !self.has_all_final_reads(&session) {
@@ -218,7 +220,8 @@ impl Checker {
             });
             let mut verdict = check(&calls);
             if let Verdict::Fail(found) = &mut verdict {
-                found.sentence = format!("n{} did not converge: {}", server.0 + 1, found.sentence);
+                let name = session.server_id(*server);
+                found.sentence = format!("{name} did not converge: {}", found.sentence);
                 // Shorten the explanation to the first lost update and the final read.
                 if found.bars.len() > 2 && found.details.len() > 2 {
                     found.bars.drain(1..found.bars.len() - 1);
@@ -232,26 +235,26 @@ impl Checker {
         }
         // Compare the final reads only if the nemesis caused all faults, because a crash may leave
         // an unacknowledged update on only some servers.
-        let disagreement = self.disagreement().filter(|_| !session.has_other_faults);
+        let disagreement = self.disagreement(session).filter(|_| !session.has_other_faults);
         disagreement.map_or((Verdict::Pass, None), |(verdict, server)| (verdict, Some(server)))
     }
 
     /// Finds a final read that differs from the first. An update with an unknown outcome must take
     /// effect on all servers or on none.
-    fn disagreement(&self) -> Option<(Verdict, NodeId)> {
+    fn disagreement(&self, session: &Session) -> Option<(Verdict, NodeId)> {
         let ((first, _, expected), others) = self.final_reads.split_first()?;
         others.iter().find_map(|(server, at, reply)| {
-            let (one, other) = (first.0 + 1, server.0 + 1);
+            let (one, other) = (session.server_id(*first), session.server_id(*server));
             let difference = match (expected, reply) {
                 (Reply::Total(a), Reply::Total(b)) if a != b => {
-                    format!("n{one} returned {a} and n{other} returned {b}")
+                    format!("{one} returned {a} and {other} returned {b}")
                 }
                 (Reply::Elements(a), Reply::Elements(b)) => {
                     let [a, b] = [a, b].map(BTreeSet::from_iter);
                     let element = a.symmetric_difference(&b).next()?;
                     let (has, lacks) =
                         if a.contains(element) { (one, other) } else { (other, one) };
-                    format!("n{has} returned {element} and n{lacks} did not")
+                    format!("{has} returned {element} and {lacks} did not")
                 }
                 _ => return None,
             };

@@ -3,7 +3,9 @@
 mod availability;
 mod check;
 mod codec;
+pub(crate) mod figures;
 mod kafka;
+mod keys;
 mod transactions;
 
 use rehearsal_sim::check::log::Batch;
@@ -16,11 +18,13 @@ use rehearsal_sim::service::{
 pub(crate) use self::availability::{AVAILABLE, Availability, PARTIAL_OUTAGE};
 pub(crate) use self::check::{Checker, VALID_HISTORY};
 pub(crate) use self::kafka::{Consumer, FinalPolls};
+pub(crate) use self::keys::KeyPool;
 use crate::config::Workload;
 use crate::session::Session;
 
-const MAX_TXN_LENGTH: u64 = 4;
 const MAX_POLLED_KEYS: u64 = 3;
+/// 2^64 divided by the golden ratio, the multiplier of Fibonacci hashing.
+const STIR: u64 = 0x9e37_79b9_7f4a_7c15;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Request {
@@ -88,19 +92,21 @@ impl Service for Api {
 
     fn compose(ask: &OperationParams) -> Request {
         let OperationParams { key, serial, draw, .. } = *ask;
-        match (Session::current().workload, Request::KINDS[ask.kind]) {
+        let session = Session::current();
+        let (keys, length) = (&mut *session.keys.borrow_mut(), session.config.max_txn_length);
+        match (session.workload, Request::KINDS[ask.kind]) {
             (Workload::Echo, _) => Request::Echo(format!("Please echo {serial}")),
             (Workload::UniqueIds, _) => Request::Generate,
-            (Workload::TxnRwRegister, _) => transaction(ask, false),
-            (Workload::TxnListAppend, _) => transaction(ask, true),
+            (Workload::TxnRwRegister, _) => transaction(ask, false, length, keys),
+            (Workload::TxnListAppend, _) => transaction(ask, true, length, keys),
             (Workload::LinKv, "read") => Request::Key(key, RegisterOp::Read),
             (Workload::LinKv, "write") => Request::Key(key, RegisterOp::Write(serial)),
             (Workload::LinKv, _) => Request::Key(
                 key,
                 RegisterOp::Cas { from: ask.last_written.or(Some(0)), to: serial },
             ),
-            (Workload::Kafka, "read") => consumer_request(ask),
-            (Workload::Kafka, _) => Request::Send { key, value: serial },
+            (Workload::Kafka, "read") => consumer_request(ask, keys),
+            (Workload::Kafka, _) => Request::Send { key: keys.write(key), value: serial },
             (_, "read") => Request::Read,
             (Workload::Broadcast, _) => Request::Broadcast(serial),
             (Workload::GSet, _) => Request::Insert(serial),
@@ -130,8 +136,11 @@ impl Service for Api {
 }
 
 /// A request for the chosen key and up to two before it. The client fills in the offsets.
-fn consumer_request(&OperationParams { key, draw, .. }: &OperationParams) -> Request {
-    let keys = key.saturating_sub(draw / 8 % MAX_POLLED_KEYS)..=key;
+fn consumer_request(
+    &OperationParams { key, draw, .. }: &OperationParams,
+    pool: &KeyPool,
+) -> Request {
+    let keys = (key.saturating_sub(draw / 8 % MAX_POLLED_KEYS)..=key).map(|slot| pool.read(slot));
     match draw % 8 {
         0 => Request::ListCommitted(keys.collect()),
         1 | 2 => Request::Commit(keys.map(|key| (key, 0)).collect()),
@@ -140,19 +149,26 @@ fn consumer_request(&OperationParams { key, draw, .. }: &OperationParams) -> Req
 }
 
 /// Reads and writes of the chosen key and the two before it. Written values are unique.
-fn transaction(ask: &OperationParams, on_lists: bool) -> Request {
+fn transaction(
+    ask: &OperationParams,
+    on_lists: bool,
+    max_length: u64,
+    keys: &mut KeyPool,
+) -> Request {
     let micro = |index: u64| {
-        let bits = ask.draw >> (8 * (index + 1));
-        let (key, value) =
-            (ask.key.saturating_sub(bits / 2 % 3), ask.serial * MAX_TXN_LENGTH + index);
-        match (bits.is_multiple_of(2), on_lists) {
+        // Each operation takes another byte of the random number, which is stirred when none is left.
+        let bits = ask.draw.wrapping_mul(STIR.wrapping_mul(index / 7) | 1) >> (8 * (index % 7 + 1));
+        let (slot, value) = (ask.key.saturating_sub(bits / 2 % 3), ask.serial * max_length + index);
+        let is_read = bits.is_multiple_of(2);
+        let key = if is_read { keys.read(slot) } else { keys.write(slot) };
+        match (is_read, on_lists) {
             (true, true) => MicroOp::ReadList { key, values: None },
             (true, false) => MicroOp::Read { key, value: None },
             (false, true) => MicroOp::Append { key, value },
             (false, false) => MicroOp::Write { key, value },
         }
     };
-    Request::Txn((0..=ask.draw % MAX_TXN_LENGTH).map(micro).collect())
+    Request::Txn((0..=ask.draw % max_length).map(micro).collect())
 }
 
 impl Request {

@@ -11,7 +11,7 @@ use rehearsal_sim::time::Span;
 
 use super::check::{Calls, blame, convert};
 use super::{Reply, Request};
-use crate::config::Workload;
+use crate::config::{Config, Workload};
 use crate::session::Session;
 
 /// `unshared_writes` reports a violation only after this many reads, spread over `MIN_SPAN`. With
@@ -22,10 +22,13 @@ const MIN_SPAN: Span = Span::secs(10);
 /// Checks the isolation level, and that writes are replicated. `servers` holds the server of each
 /// call.
 pub(super) fn check(calls: &Calls, servers: &[NodeId], session: &Session) -> Verdict {
+    // A correct program may replicate only after a key was replaced, or after a random partition
+    // that lasts almost the whole run.
+    let Config { max_writes_per_key, random_partitions, .. } = session.config;
+    let is_cut = random_partitions && session.nemesis.is_some();
+    let must_share = !session.has_other_faults && max_writes_per_key.is_none() && !is_cut;
     match isolation(calls, session) {
-        Verdict::Pass if !session.has_other_faults => {
-            unshared_writes(calls, servers).unwrap_or(Verdict::Pass)
-        }
+        Verdict::Pass if must_share => unshared_writes(calls, servers).unwrap_or(Verdict::Pass),
         verdict => verdict,
     }
 }

@@ -48,7 +48,11 @@ pub(crate) fn key_figures(head: &RunSummary) -> Markup {
     html! {
         @if !figures.is_empty() {
             dl class="tiles" {
-                @for one in &figures { (tile(&one.label, &metric(&one.metric, one.value), "")) }
+                @for one in &figures {
+                    @let plain = || (one.label.as_str(), metric(&one.metric, one.value));
+                    @let (label, value) = one.decimal().unwrap_or_else(plain);
+                    (tile(label, &value, ""))
+                }
             }
         }
         @if head.operations.called > 0 { dl class="tiles" { (operations(head)) } }

@@ -27,6 +27,8 @@ pub const PAGE: &str = "report.html";
 pub const GENERATED: &str = "drawn.toml";
 /// The file name of the minimal failing scenario that shrinking produced.
 pub const MINIMAL: &str = "minimal.toml";
+/// The subfolder of a run's results that holds the stderr of its external programs.
+pub const NODE_LOGS: &str = "node-logs";
 /// Maximum length of a folder name, in bytes. File systems usually allow 255.
 const MAX_NAME_BYTES: usize = 120;
 
@@ -63,13 +65,15 @@ pub struct Results {
 /// The folder for all results of one scenario: `<out>/<topic>-<name>`.
 pub struct ResultsDir {
     folder: PathBuf,
+    /// The node logs to write with the next run, by their paths in its folder.
+    logs: Vec<(String, String)>,
 }
 
 impl ResultsDir {
     /// Returns the folder for scenario `name` under `out`. It checks that the folder is writable,
     /// so that a bad path fails before a long run instead of after it.
     pub fn new(out: &Path, name: &str) -> Result<ResultsDir, Failure> {
-        let shelf = ResultsDir { folder: out.join(folder_name(name)) };
+        let shelf = ResultsDir { folder: out.join(folder_name(name)), logs: Vec::new() };
         probe_folder(&shelf.folder).map_err(|error| shelf.unwritable(&error))?;
         let latest = shelf.folder.join("latest");
         if latest::is_foreign(&latest) {
@@ -80,6 +84,14 @@ impl ResultsDir {
             ));
         }
         Ok(shelf)
+    }
+
+    /// Makes [`ResultsDir::write_run`] also write each node's log, given with the node's name.
+    #[must_use]
+    pub fn with_node_logs(self, logs: Vec<(String, String)>) -> ResultsDir {
+        let path = |node: &str| format!("{NODE_LOGS}/{}.log", folder_name(node));
+        let logs = logs.into_iter().map(|(node, text)| (path(&node), text)).collect();
+        ResultsDir { logs, ..self }
     }
 
     /// Returns the folder's path.
@@ -157,6 +169,7 @@ impl ResultsDir {
         if !trace.is_empty() {
             files.push(("trace.txt", trace.into_bytes()));
         }
+        files.extend(self.logs.iter().map(|(path, text)| (path.as_str(), text.clone().into())));
         let mut names = BTreeSet::new();
         names.extend(files.iter().map(|(name, _)| *name).chain(["run.json"]));
         let json = json(record, &names, host);
@@ -178,7 +191,7 @@ impl ResultsDir {
         let write_all = || {
             std::fs::create_dir_all(&staging)?;
             for (name, bytes) in files {
-                std::fs::write(staging.join(name), bytes)?;
+                std::fs::write(with_parent(staging.join(name))?, bytes)?;
             }
             publish(&staging, &self.folder.join(leaf), files)
         };
@@ -246,9 +259,11 @@ fn publish(staging: &Path, folder: &Path, files: &[(&str, Vec<u8>)]) -> io::Resu
         }
         // Some history files cannot be recognized by their content, so the name determines their
         // kind.
-        let checked = match name.starts_with("history.") {
-            true => overwrite::check(&path, Kind::History),
-            false => overwrite::check_content(&path, bytes),
+        let checked = match name {
+            _ if name.starts_with("history.") => overwrite::check(&path, Kind::History),
+            // A log has whatever content its program wrote.
+            _ if name.starts_with(NODE_LOGS) => Ok(()),
+            _ => overwrite::check_content(&path, bytes),
         };
         checked.map_err(|error| {
             io::Error::other(format!(
@@ -259,7 +274,15 @@ fn publish(staging: &Path, folder: &Path, files: &[(&str, Vec<u8>)]) -> io::Resu
         })?;
         changed.push(name);
     }
-    changed.iter().try_for_each(|name| std::fs::rename(staging.join(name), folder.join(name)))
+    changed
+        .iter()
+        .try_for_each(|name| std::fs::rename(staging.join(name), with_parent(folder.join(name))?))
+}
+
+/// Creates the folder of a file, and returns the file's path.
+fn with_parent(file: PathBuf) -> io::Result<PathBuf> {
+    file.parent().map_or(Ok(()), std::fs::create_dir_all)?;
+    Ok(file)
 }
 
 /// Formats the trace with one line per row. Returns an empty string if the run has no violation.

@@ -5,7 +5,11 @@ use crate::report::Finding;
 use crate::{library, suggest};
 
 fn scenarios() -> impl Iterator<Item = &'static str> {
-    library::ALL.iter().chain(library::PROGRAMS).map(|bundled| bundled.name)
+    library::ALL
+        .iter()
+        .chain(library::PROGRAMS)
+        .chain(library::CHALLENGES)
+        .map(|bundled| bundled.name)
 }
 
 pub(crate) fn unknown_scenario(name: &str) -> Finding {

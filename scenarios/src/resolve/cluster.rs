@@ -1,7 +1,7 @@
 //! Reads `[cluster]` and resolves the names of nodes, roles and dynamic targets.
 
 use rehearsal_sim::catalog::{Entry, RoleInfo};
-use rehearsal_sim::plan::{PlannedNode, Target};
+use rehearsal_sim::plan::{ErasedConfig, PlannedNode, Target};
 use rehearsal_sim::protocol::NodeId;
 use serde_json::Value;
 
@@ -20,6 +20,8 @@ pub(crate) struct Cluster {
     pub(crate) nodes: Vec<PlannedNode>,
     /// The groups that the protocol's settings declare within the first role.
     pub(super) groups: Vec<(String, Vec<NodeId>)>,
+    /// The default names of the nodes that the protocol's settings have renamed.
+    aliases: Vec<(String, NodeId)>,
     /// The current roles that nodes can report at run time, such as `candidate`.
     statuses: &'static [&'static str],
     /// Whether every other node that reports a current role is a follower of the leader, as in a
@@ -78,12 +80,30 @@ impl Cluster {
         }
         let nodes = plan_nodes(&roles, &counts);
         let has_followers = entry.ranks.contains(&"leader") || entry.default_uses().is_none();
+        let (groups, aliases) = Default::default();
         let mut cluster =
-            Cluster { roles, nodes, groups: Vec::new(), statuses: entry.ranks, has_followers };
+            Cluster { roles, nodes, groups, aliases, statuses: entry.ranks, has_followers };
+        if entry.has_node_names()
+            && let Some(config) = groups::settings(ctx, entry)
+        {
+            cluster.rename(entry, &config);
+        }
         if entry.has_node_groups() {
             groups::declare(ctx, entry, &mut cluster)?;
         }
         Some(cluster)
+    }
+
+    fn rename(&mut self, entry: &Entry, config: &ErasedConfig) {
+        for role in 0..self.roles.len() {
+            let ids = self.of_role(role);
+            for (number, id) in (1..).zip(&ids) {
+                if let Some(name) = entry.node_name(config, (role, number, ids.len())) {
+                    let default = std::mem::replace(&mut self.nodes[id.index()].name, name);
+                    self.aliases.push((default, *id));
+                }
+            }
+        }
     }
 
     /// Returns the number of nodes of each role.
@@ -100,7 +120,8 @@ impl Cluster {
     pub(crate) fn node(&self, name: &str) -> Option<NodeId> {
         let is_grouped = |id: &NodeId| self.groups.iter().any(|(_, nodes)| nodes.contains(id));
         let by_position = || groups::position(name).filter(is_grouped);
-        self.ids().find(|id| self.name(*id) == name).or_else(by_position)
+        let by_alias = || Some(self.aliases.iter().find(|(alias, _)| alias == name)?.1);
+        self.ids().find(|id| self.name(*id) == name).or_else(by_position).or_else(by_alias)
     }
 
     fn ids(&self) -> impl Iterator<Item = NodeId> {
@@ -123,7 +144,10 @@ impl Cluster {
         let ranges: Vec<String> = groups
             .chain(roles.map(|role| self.of_role(role)))
             .filter_map(|nodes| {
-                let (first, last) = (self.name(*nodes.first()?), self.name(*nodes.last()?));
+                // The protocol may have given the last node the lowest number.
+                let names = || nodes.iter().map(|node| self.name(*node));
+                let order = |name: &&str| (name.len(), (*name).to_owned());
+                let (first, last) = (names().min_by_key(order)?, names().max_by_key(order)?);
                 Some(if first == last { first.to_owned() } else { format!("{first}..{last}") })
             })
             .collect();

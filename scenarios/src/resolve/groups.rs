@@ -1,7 +1,7 @@
 //! Named groups of nodes that a protocol's settings declare, such as the replicas of a service.
 
 use rehearsal_sim::catalog::Entry;
-use rehearsal_sim::plan::PlannedNode;
+use rehearsal_sim::plan::{ErasedConfig, PlannedNode};
 use rehearsal_sim::protocol::NodeId;
 
 use super::cluster::{Cluster, MAX_NODES};
@@ -10,19 +10,24 @@ use crate::read::LoadContext;
 use crate::report::Finding;
 use crate::tree::{Path, Tree};
 
+/// Reads the protocol's settings ahead of their turn. Their errors are reported when the table
+/// itself is read.
+pub(super) fn settings(ctx: &LoadContext<'_>, entry: &Entry) -> Option<ErasedConfig> {
+    let table = Path::of(entry.name);
+    let read = |tree: &Tree| crate::durations::in_settings(tree, entry, &table, &mut Vec::new());
+    let settings =
+        ctx.tree.at(&table).map_or_else(|| serde_json::json!({}), |tree| read(tree).to_json());
+    (entry.configure)(&settings).ok()
+}
+
 /// Replaces the nodes of the first role with the declared groups.
 pub(super) fn declare(
     ctx: &mut LoadContext<'_>,
     entry: &Entry,
     cluster: &mut Cluster,
 ) -> Option<()> {
-    let table = Path::of(entry.name);
-    let read = |tree: &Tree| crate::durations::in_settings(tree, entry, &table, &mut Vec::new());
-    let settings =
-        ctx.tree.at(&table).map_or_else(|| serde_json::json!({}), |tree| read(tree).to_json());
-    // Errors in the settings are reported when the table itself is read.
-    let declared = entry.node_groups(&(entry.configure)(&settings).ok()?)?;
-    let table = table.key(declared.table);
+    let declared = entry.node_groups(&settings(ctx, entry)?)?;
+    let table = Path::of(entry.name).key(declared.table);
     cluster.nodes.retain(|node| node.role != 0);
     let mut total = 0_u32;
     for (name, count) in declared.groups {

@@ -16,6 +16,18 @@ pub(super) fn reduce_nodes(search: &mut ShrinkSearch<'_>) {
     for (number, role) in roles.iter().enumerate().skip(search.entry.has_node_groups().into()) {
         let count = search.best.plan.nodes.iter().filter(|node| node.role == number).count();
         let prefix = if number == 0 { "n" } else { role.singular };
+        let fitted = |fewer: usize, search: &ShrinkSearch<'_>| {
+            let name = |node: usize, size: usize| {
+                let own = search.entry.node_name(&search.best.plan.config, (number, node, size));
+                own.unwrap_or_else(|| format!("{prefix}{node}"))
+            };
+            let names: Vec<String> = (1..=count).map(|node| name(node, count)).collect();
+            let number = |text: &str| match names.iter().position(|name| name == text) {
+                Some(index) => Some(index + 1),
+                None => text.strip_prefix(prefix)?.parse().ok(),
+            };
+            fit_to_size(&search.best.candidate, &number, &|node| name(node, fewer), fewer)
+        };
         let least = usize::from(number == 0);
         let is_permitted = |fewer: &usize| {
             search.sizes.as_ref().is_none_or(|sizes| sizes.permits(number, role.plural, *fewer))
@@ -23,7 +35,7 @@ pub(super) fn reduce_nodes(search: &mut ShrinkSearch<'_>) {
         let counts: Vec<usize> = (least..count).filter(is_permitted).collect();
         let path = ["cluster", role.plural];
         let fits = |fewer: usize, search: &mut ShrinkSearch<'_>| {
-            let candidates = fit_to_size(&search.best.candidate, prefix, fewer);
+            let candidates = fitted(fewer, search);
             candidates.iter().any(|candidate| search.attempt(&candidate.with(&path, json!(fewer))))
         };
         if counts.iter().any(|fewer| fits(*fewer, search)) {
@@ -34,7 +46,7 @@ pub(super) fn reduce_nodes(search: &mut ShrinkSearch<'_>) {
         let others = counts.into_iter().flat_map(|fewer| (1..=SEEDS).map(move |by| (fewer, by)));
         others.into_iter().any(|(fewer, by)| {
             let other = seed.wrapping_add(by);
-            let candidates = fit_to_size(&search.best.candidate, prefix, fewer);
+            let candidates = fitted(fewer, search);
             candidates.iter().any(|candidate| {
                 let candidate = candidate.with(&path, json!(fewer)).with(&["seed"], json!(other));
                 search.attempt(&candidate)
@@ -45,9 +57,13 @@ pub(super) fn reduce_nodes(search: &mut ShrinkSearch<'_>) {
 
 /// Adapts the faults and per-node tables to a role that has only `count` nodes. Returns up to two
 /// candidates: one renumbers the referenced nodes from 1, and the other only drops the removed
-/// nodes.
-fn fit_to_size(candidate: &Candidate, prefix: &str, count: usize) -> Vec<Candidate> {
-    let number = |name: &str| name.strip_prefix(prefix)?.parse::<usize>().ok();
+/// nodes. `number` parses a name of the larger cluster, and `name_of` gives one of the smaller.
+fn fit_to_size(
+    candidate: &Candidate,
+    number: &dyn Fn(&str) -> Option<usize>,
+    name_of: &dyn Fn(usize) -> String,
+    count: usize,
+) -> Vec<Candidate> {
     let mut named = BTreeMap::new();
     for fault in candidate.faults() {
         for_each_string(&Value::Object(fault), &mut |name| {
@@ -60,13 +76,11 @@ fn fit_to_size(candidate: &Candidate, prefix: &str, count: usize) -> Vec<Candida
         *first = index + 1;
     }
     let cut = |name: &str| match number(name) {
-        Some(node) if node > count => None,
-        _ => Some(name.to_owned()),
+        Some(node) => (node <= count).then(|| name_of(node)),
+        None => Some(name.to_owned()),
     };
     let moved = |name: &str| match number(name) {
-        Some(node) => {
-            Some(named[&node]).filter(|to| *to <= count).map(|to| format!("{prefix}{to}"))
-        }
+        Some(node) => Some(named[&node]).filter(|to| *to <= count).map(name_of),
         None => Some(name.to_owned()),
     };
     let with = |rename: &dyn Fn(&str) -> Option<String>| {

@@ -112,7 +112,11 @@ pub(super) fn to_tables(
         table.insert("for".to_owned(), duration_value(to.saturating_sub(at).max(1)));
     }
     fix_targets(&mut table, occurrence, names);
-    match (table.remove("ring"), occurrence.groups.first()) {
+    // A protocol's own fault injector may turn `isolate = "minority"` into a ring, which has one
+    // group.
+    let is_ring = fault.get("isolate").is_some_and(|target| target == "minority")
+        && matches!(&occurrence.groups[..], [ring] if ring.len() > 2);
+    match (table.remove(if is_ring { "isolate" } else { "ring" }), occurrence.groups.first()) {
         (Some(_), Some(ring)) => links_of_ring(&table, ring, names),
         _ => vec![table],
     }

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::{ConfigError, Entry, downcast_config};
 use crate::plan::{ErasedConfig, Plan};
-use crate::protocol::{Config, ConfigDiagnostic, NodeGroups, Protocol};
+use crate::protocol::{Config, ConfigDiagnostic, NodeGroups, NodePosition, Protocol};
 use crate::time::Span;
 use crate::uses::Uses;
 
@@ -22,6 +22,8 @@ struct Capabilities {
     prefers_fifo: bool,
     has_groups: bool,
     groups: fn(&ErasedConfig) -> Option<NodeGroups>,
+    has_names: bool,
+    name: fn(&ErasedConfig, NodePosition) -> Option<String>,
     review: fn(&ErasedConfig, Span) -> Vec<(String, ConfigDiagnostic)>,
     starter: Option<&'static str>,
     uses: fn(&Plan) -> Option<Uses>,
@@ -38,6 +40,8 @@ pub(super) fn configure<P: Protocol>(table: &Value) -> Result<ErasedConfig, Conf
         prefers_fifo: P::PREFERS_FIFO,
         has_groups: P::Config::NODE_GROUPS.is_some(),
         groups: |config| Some(P::Config::NODE_GROUPS?(downcast_config(config))),
+        has_names: P::Config::NODE_NAME.is_some(),
+        name: |config, node| P::Config::NODE_NAME?(downcast_config(config), node),
         review: |config, round_trip| downcast_config::<P::Config>(config).review_nested(round_trip),
         starter: P::Config::STARTER,
         uses: Uses::of::<P>,
@@ -75,6 +79,16 @@ impl Entry {
     /// See [`Config::NODE_GROUPS`].
     pub fn node_groups(&self, config: &ErasedConfig) -> Option<NodeGroups> {
         (self.capabilities()?.groups)(config)
+    }
+
+    /// Whether the settings may rename nodes.
+    pub fn has_node_names(&self) -> bool {
+        self.capabilities().is_some_and(|capabilities| capabilities.has_names)
+    }
+
+    /// See [`Config::NODE_NAME`].
+    pub fn node_name(&self, config: &ErasedConfig, node: NodePosition) -> Option<String> {
+        (self.capabilities()?.name)(config, node)
     }
 
     /// See [`Config::review_nested`].

@@ -25,6 +25,9 @@ pub struct Settings {
     /// [`Plan::faults`](super::Plan::faults). An injection is skipped if it would leave more than
     /// this many nodes of a role down, recovering or partitioned.
     pub fault_budgets: BTreeMap<usize, u32>,
+    /// Whether an open-loop workload calls only clients without a pending operation. While all are
+    /// busy, the next arrival waits, so the rate is an upper bound.
+    pub blocking_clients: bool,
 }
 
 /// Settings of the TCP-like transport.

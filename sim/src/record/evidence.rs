@@ -102,6 +102,16 @@ pub struct KeyFigure {
     pub value: i64,
 }
 
+impl KeyFigure {
+    /// For a metric in thousandths, the label without that unit and the value as a decimal number.
+    #[doc(hidden)]
+    pub fn decimal(&self) -> Option<(&str, String)> {
+        let label = self.label.trim_end_matches(" (thousandths)");
+        let value = || format!("{:.2}", self.value as f64 / 1000.0);
+        (self.metric.ends_with("_milli") && label != self.label).then(|| (label, value()))
+    }
+}
+
 /// Stores evidence among a run's metrics.
 pub(crate) struct EvidenceWriter<'a>(pub(crate) &'a mut Metrics);
 

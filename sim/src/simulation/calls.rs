@@ -85,7 +85,11 @@ impl<P: State> Simulation<'_, P> {
             }
         }
         self.host.end_call(&mut self.env, call, outcome);
-        if let (Some(user), Some(workload)) = (user, &mut self.env.workload) {
+        let Some(workload) = &mut self.env.workload else { return };
+        if workload.release(client) {
+            self.queue.push(now, Event::Untyped(UntypedEvent::Arrival));
+        }
+        if let Some(user) = user {
             let mut wait = workload.think(user);
             self.env.causes(|causes| causes.on_user_reply(user));
             let node = &self.nodes[client.index()];

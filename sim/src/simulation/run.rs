@@ -148,7 +148,7 @@ impl<P: State> Simulation<'_, P> {
         if !workload.is_open(self.env.now) {
             return;
         }
-        let client = workload.client(user);
+        let Some(client) = workload.client(user) else { return };
         let next_operation = workload.next_operation(self.env.now);
         if user.is_none()
             && let Some(next) = workload.next_arrival(self.env.now)

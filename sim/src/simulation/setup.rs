@@ -98,6 +98,9 @@ fn env(
     let workload = compiled.workload.clone().filter(|_| !clients.is_empty());
     let mut env = Environment::new(plan, seed, compiled, metadata, trace_rows);
     env.workload = workload.map(|workload| Workload::new(workload, seed, clients));
+    if plan.settings().blocking_clients {
+        env.workload.iter_mut().for_each(Workload::call_only_idle_clients);
+    }
     env
 }
 

@@ -87,6 +87,10 @@ pub(crate) struct Workload {
     compiled: Arc<CompiledWorkload>,
     clients: Vec<NodeId>,
     next_client: usize,
+    /// With blocking clients, those without a pending operation, longest idle first.
+    idle: Option<VecDeque<NodeId>>,
+    /// Whether an arrival is waiting for an idle client.
+    is_blocked: bool,
     /// `None` in a closed loop.
     arrivals: Option<Arrivals>,
     mix: Stream,
@@ -199,6 +203,8 @@ impl Workload {
         Workload {
             clients,
             next_client: 0,
+            idle: None,
+            is_blocked: false,
             arrivals,
             mix: Stream::new(seed, Purpose::Mix, 0),
             keys: Stream::new(seed, Purpose::Key, 0),
@@ -208,6 +214,18 @@ impl Workload {
             think_rngs: (0..users).map(|user| Stream::new(seed, Purpose::Think, user)).collect(),
             compiled,
         }
+    }
+
+    /// Applies [`Settings::blocking_clients`](crate::plan::Settings::blocking_clients).
+    pub(crate) fn call_only_idle_clients(&mut self) {
+        self.idle = self.arrivals.is_some().then(|| self.clients.clone().into());
+    }
+
+    /// Records that a client's operation has ended. Returns whether an arrival was waiting for it.
+    pub(crate) fn release(&mut self, client: NodeId) -> bool {
+        let Some(idle) = &mut self.idle else { return false };
+        idle.push_back(client);
+        std::mem::take(&mut self.is_blocked)
     }
 
     /// The number of users in a closed loop, or `None` in an open loop.
@@ -231,7 +249,8 @@ impl Workload {
     pub(crate) fn next_arrival(&mut self, now: SimTime) -> Option<SimTime> {
         match (&self.compiled.source, &mut self.arrivals) {
             (ArrivalSource::Open(arrival_process), Some(arrivals)) => {
-                arrivals.next(arrival_process, now)
+                // Recorded times may have passed while all clients were busy.
+                arrivals.next(arrival_process, now).map(|at| at.max(now))
             }
             _ => None,
         }
@@ -248,11 +267,15 @@ impl Workload {
     }
 
     /// Picks the client node for the next operation: round-robin, or the user's fixed node in a
-    /// closed loop.
-    pub(crate) fn client(&mut self, user: Option<u32>) -> NodeId {
+    /// closed loop. Returns `None` if clients block and all are busy.
+    pub(crate) fn client(&mut self, user: Option<u32>) -> Option<NodeId> {
+        if let Some(idle) = &mut self.idle {
+            self.is_blocked = idle.is_empty();
+            return idle.pop_front();
+        }
         let turn = user.map_or(self.next_client, |user| user as usize);
         self.next_client += 1;
-        self.clients[turn % self.clients.len()]
+        Some(self.clients[turn % self.clients.len()])
     }
 
     /// Samples the next operation. All closed-loop users share the same random streams, in call

@@ -14,7 +14,7 @@ use rehearsal_sim::record::Record;
 use rehearsal_store::files;
 pub(crate) use rehearsal_store::files::{is_stdout, probe_file, probe_folder, probe_output};
 pub(crate) use rehearsal_store::results::{
-    GENERATED, MINIMAL, PAGE, Results, ResultsDir, folder_name,
+    GENERATED, MINIMAL, NODE_LOGS, PAGE, Results, ResultsDir, folder_name,
 };
 
 pub(super) use self::arguments::check_arguments;
