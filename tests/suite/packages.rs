@@ -48,6 +48,7 @@ fn may_depend(from: &str, to: &str) -> bool {
     match (from, to) {
         ("rehearsal", _) | (_, "core" | "test-support") | ("sim" | "formats", "check") => true,
         ("core" | "check" | "formats", _) => false,
+        ("import", "experiments" | "scenarios") => true,
         ("trials", "protocols" | "scenarios") => true,
         // The store's tests use a run of `ping`.
         ("store", "protocols-basics") => true,

@@ -20,8 +20,10 @@ const EDGE_SERIES: [&str; 4] = ["edge_calls", "edge_attempts", "edge_errors", "e
 const SLOWEST: &str = "slowest_request_ns";
 const MAX_ARROWS: usize = 40;
 
+/// Whether a series has a plot of its own.
 pub(super) fn is_drawn_here(course: &ComponentSeries) -> bool {
-    course.name == SLOWEST || EDGE_SERIES.contains(&course.name.as_str())
+    [SLOWEST, super::latency::OBSERVED].contains(&course.name.as_str())
+        || EDGE_SERIES.contains(&course.name.as_str())
 }
 
 /// An edge's counts per time bucket.

@@ -10,10 +10,14 @@ use crate::chart::steps::Steps;
 use crate::chart::timeline::Timeline;
 use crate::chart::xy::{self, Plot, Point, Series, Style};
 use crate::chart::{Figure, Pen, Quantity};
-use crate::format::{count, plural};
+use crate::format::{count, plural, span};
 
 /// A percentile is flagged as unreliable if fewer samples than this exceed it.
 const MIN_TAIL_SAMPLES: u64 = 10;
+
+/// The series in which a protocol reports the latency of a real system. Lane `n` holds the latency
+/// that one request in `n` exceeded.
+pub(super) const OBSERVED: &str = "observed_latency_ns";
 
 /// A percentile (100 is the maximum) and its value in each time bucket.
 type Column = (u32, Vec<Option<u64>>);
@@ -93,18 +97,44 @@ fn time_plot(
 }
 
 pub(super) fn by_percentile(record: &Record) -> Vec<Figure> {
-    let series =
-        [Series::new("", Pen::nth(0), Style::LineAndMarkers, curve(&record.latency_curve))];
-    let (Some((y, note)), Some(last)) = (axis(&series), series[0].points.last()) else {
-        return Vec::new();
-    };
+    let simulated = curve(&record.latency_curve);
+    let Some(last) = simulated.last().map(|point| point.x) else { return Vec::new() };
+    let mut observed = observed(record);
+    observed.retain(|(x, _)| *x <= last);
     let mut caption = plural(record.head.latency_ns.count, "sample");
     if let Some(p99) = record.latency_curve.iter().find(|point| point.one_in == 100) {
         caption += &format!("; {} above p99", count(p99.beyond));
     }
+    let mut series = Vec::new();
+    if let Some(median) = observed.first() {
+        caption += &format!(
+            ". The simulated p50 is {}, and the observed p50 is {}",
+            span(record.head.latency_ns.p50),
+            span(median.1)
+        );
+    }
+    let name = if observed.is_empty() { "" } else { "simulated" };
+    series.push(Series::new(name, Pen::nth(0), Style::LineAndMarkers, simulated));
+    if !observed.is_empty() {
+        let points = observed.iter().map(|(x, nanos)| Point::new(*x, real(*nanos))).collect();
+        series.push(Series::new("observed", Pen::nth(1), Style::LineAndMarkers, points));
+    }
+    let Some((y, note)) = axis(&series) else { return Vec::new() };
     let flag = &format!("fewer than {MIN_TAIL_SAMPLES} slower samples");
-    let chart = Plot { x: &Axis::percentiles(last.x), y: &y, series: &series, flag }.draw();
+    let chart = Plot { x: &Axis::percentiles(last), y: &y, series: &series, flag }.draw();
     vec![chart.titled("Latency by percentile", &format!("{caption}.{note}"))]
+}
+
+/// The observed percentiles and their latencies, in ascending order.
+fn observed(record: &Record) -> Vec<(f64, u64)> {
+    let courses = record.courses.iter().filter(|course| course.name == OBSERVED);
+    let point = |(one_in, values): &(String, Vec<u64>)| {
+        let one_in = one_in.parse().ok().filter(|one_in| *one_in >= 2)?;
+        Some((percentile(one_in), *values.iter().max()?))
+    };
+    let mut points: Vec<_> = courses.flat_map(|course| &course.lanes).filter_map(point).collect();
+    points.compact_sort_by(|a, b| a.0.total_cmp(&b.0));
+    points
 }
 
 pub(crate) fn curve(curve: &[CurvePoint]) -> Vec<Point> {

@@ -69,6 +69,7 @@ const PATHS: &[(&str, &str, Role)] = &[
     ("report", "folder", Role::Input),
     ("report", "export", Role::Folder(&[])),
     ("report", "out", Role::File(Kind::Page)),
+    ("new", "from", Role::Input),
     ("new", "out", Role::File(Kind::Starter)),
     ("man", "out", Role::Folder(&[])),
 ];

@@ -1,0 +1,88 @@
+//! Chooses the shortest model that reproduces the median latency of the traces.
+//!
+//! Every candidate is estimated from the spans alone. The simulation only selects among them, and
+//! adjusts no value.
+
+use rehearsal_experiments::error::Failure;
+use rehearsal_scenarios::{Request, load_text};
+use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::plan::RunOptions;
+use rehearsal_sim::record::Latency;
+
+use crate::distribution::quantile;
+use crate::model::{self, Detail, GroupBy};
+use crate::scenario::Source;
+use crate::warnings::Warnings;
+
+/// The error of the median at which the search ends.
+const GOOD: f64 = 0.04;
+/// The error of the median above which the user is warned.
+const POOR: f64 = 0.1;
+
+/// The grouping, the number of latency bands and the maximum operations of each candidate.
+const CANDIDATES: [(GroupBy, usize, usize); 8] = [
+    (GroupBy::Operation, 1, 300),
+    (GroupBy::Path, 1, 300),
+    (GroupBy::Path, 3, 300),
+    (GroupBy::Operation, 3, 300),
+    (GroupBy::Path, 9, 300),
+    (GroupBy::Service, 1, 700),
+    (GroupBy::Service, 3, 700),
+    (GroupBy::Service, 9, 700),
+];
+
+pub(crate) struct Fit {
+    pub(crate) scenario: String,
+    pub(crate) simulated: Latency,
+    pub(crate) warnings: Vec<String>,
+    error: f64,
+}
+
+pub(crate) fn best(source: &Source<'_>, catalog: &[Entry]) -> Result<Fit, Failure> {
+    let median = quantile(&source.latencies, 0.5) as f64;
+    let (mut best, mut keeps_names): (Option<Fit>, bool) = (None, false);
+    for (by, bands, limit) in CANDIDATES {
+        if by == GroupBy::Service
+            && keeps_names
+            && best.as_ref().is_some_and(|fit| fit.error <= POOR)
+        {
+            break;
+        }
+        let mut warnings = Warnings::default();
+        let Some(model) = model::build(source.traces, Detail { by, bands }, limit, &mut warnings)
+        else {
+            continue;
+        };
+        keeps_names |= by != GroupBy::Service;
+        let scenario = source.write(&model);
+        let loaded = load_text(scenario.as_bytes(), &Request::of("imported scenario"), catalog)?;
+        let simulated = (loaded.entry.run)(&loaded.plan, 1, &RunOptions::QUIET).head.latency_ns;
+        let error = (simulated.p50 as f64 - median).abs() / median.max(1.0);
+        // A longer scenario must be clearly better.
+        if best.as_ref().is_none_or(|best| error < 0.7 * best.error) {
+            best = Some(Fit { scenario, simulated, warnings: warnings.lines(), error });
+        }
+        if error <= GOOD {
+            break;
+        }
+    }
+    let mut best = best.ok_or_else(|| {
+        let what = "the call graph exceeds the limit of 700 operations";
+        Failure::new(what, "export the traces of fewer entry points")
+    })?;
+    if best.error > POOR {
+        best.warnings.push(poor_fit(source, best.error));
+    }
+    Ok(best)
+}
+
+fn poor_fit(source: &Source<'_>, error: f64) -> String {
+    let [below, above] = [0.48, 0.52].map(|rank| quantile(&source.latencies, rank) as f64);
+    let middle = source.latencies.len() / 2;
+    let gap = source.latencies[middle] as f64 / source.latencies[middle.saturating_sub(1)] as f64;
+    let cause = match gap.max(above / below) > 1.0 + POOR {
+        true => "it lies in a gap between fast and slow traces, so compare other percentiles",
+        false => "check the calls and times below against a typical trace",
+    };
+    format!("the simulated median is {:.0} % from the observed one: {cause}", 100.0 * error)
+}
