@@ -75,7 +75,9 @@ fn attempt(
 ) -> (Record, Rc<Session>) {
     let (plan, session) = prepare(plan, seed, is_real_time);
     logs::clear();
-    let mut record = session.enter(|| (ENGINE.run)(&plan, seed, watch));
+    session.progress.set(watch.progress.map(|report| (report, SimTime::ZERO)));
+    let watch = RunOptions { progress: None, ..*watch };
+    let mut record = session.enter(|| (ENGINE.run)(&plan, seed, &watch));
     adjust(&mut record, &session);
     (record, session)
 }
@@ -104,6 +106,15 @@ fn real_time_reason(session: &Session) -> Option<String> {
     match session.failure.get()? {
         (Failure::NeedsRealTime(reason), _) => Some(format!("the program {reason}")),
         _ => None,
+    }
+}
+
+/// The simulated duration of a plan of any protocol, including Maelstrom's final reads.
+pub fn run_length(plan: &Plan) -> Span {
+    if plan.config.0.is::<Config>() {
+        prepare(plan, plan.seed, false).0.duration
+    } else {
+        plan.duration
     }
 }
 

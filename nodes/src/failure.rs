@@ -1,5 +1,7 @@
 //! The ways in which a program can fail as a process.
 
+use crate::process::MAX_STEP_LINES;
+
 /// A failure of a server's program. Each text continues a sentence whose subject is the node.
 #[derive(Clone, Debug)]
 pub(crate) enum Failure {
@@ -22,6 +24,23 @@ pub(crate) const RESPONSIVE: &str = "node_responsive";
 pub(crate) const PROTOCOL: &str = "node_protocol";
 
 impl Failure {
+    pub(crate) fn not_started(cause: impl std::fmt::Display) -> Failure {
+        Failure::Exited(format!("could not be started: {cause}"))
+    }
+
+    pub(crate) fn forced_real_time() -> Failure {
+        Failure::NeedsRealTime("runs with maelstrom.real_time".to_owned())
+    }
+
+    pub(crate) fn not_negotiated() -> Failure {
+        let text = r#"ended a step, but did not start with an init_ok that has "lockstep": true"#;
+        Failure::Invalid(text.to_owned())
+    }
+
+    pub(crate) fn too_many_lines() -> Failure {
+        Failure::Flooded(format!("printed over {MAX_STEP_LINES} lines in one step"))
+    }
+
     pub(crate) fn property(&self) -> &'static str {
         match self {
             Failure::Exited(_) => ALIVE,

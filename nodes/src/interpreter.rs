@@ -20,27 +20,7 @@ impl Interpreter {
     /// program.
     pub(crate) fn find(path: &Path, content: &[u8]) -> Result<Option<Interpreter>, String> {
         let Some((language, named)) = recognize(path, content) else { return Ok(None) };
-        // Ask the interpreter for the path of its real executable, so that later starts bypass slow
-        // version-manager shims.
-        let (usual, query) = match language {
-            Language::Python => (
-                ["python3", "python"],
-                ["-c", "import sys; assert sys.version_info >= (3, 8); print(sys.executable)"],
-            ),
-            Language::JavaScript => {
-                (["node", "nodejs"], ["-p", "process.getActiveResourcesInfo(), process.execPath"])
-            }
-        };
-        for name in named.into_iter().chain(usual) {
-            let mut command = Command::new(name);
-            command.args(query).env("PYTHONUTF8", "1").stdin(Stdio::null());
-            if let Some(output) = command.output().ok().filter(|output| output.status.success()) {
-                let executable = String::from_utf8_lossy(&output.stdout).trim().into();
-                return Ok(Some(Interpreter { language, executable }));
-            }
-        }
-        let version = if language == Language::Python { "3.8" } else { "18" };
-        Err(format!("`{}` {version} or later is not on PATH", usual[0]))
+        Ok(Some(Interpreter { language, executable: locate(language, named)? }))
     }
 
     /// Builds the interpreter's command line. The caller appends the program's path.
@@ -59,6 +39,34 @@ impl Interpreter {
         };
         command
     }
+}
+
+/// The path of Node.js.
+pub(crate) fn node() -> Result<PathBuf, String> {
+    locate(Language::JavaScript, None)
+}
+
+fn locate(language: Language, named: Option<&str>) -> Result<PathBuf, String> {
+    // Ask the interpreter for the path of its real executable, so that later starts bypass slow
+    // version-manager shims.
+    let (usual, query) = match language {
+        Language::Python => (
+            ["python3", "python"],
+            ["-c", "import sys; assert sys.version_info >= (3, 8); print(sys.executable)"],
+        ),
+        Language::JavaScript => {
+            (["node", "nodejs"], ["-p", "process.getActiveResourcesInfo(), process.execPath"])
+        }
+    };
+    for name in named.into_iter().chain(usual) {
+        let mut command = Command::new(name);
+        command.args(query).env("PYTHONUTF8", "1").stdin(Stdio::null());
+        if let Some(output) = command.output().ok().filter(|output| output.status.success()) {
+            return Ok(String::from_utf8_lossy(&output.stdout).trim().into());
+        }
+    }
+    let version = if language == Language::Python { "3.8" } else { "18" };
+    Err(format!("`{}` {version} or later is not on PATH", usual[0]))
 }
 
 /// Returns the language, and the interpreter that the `#!` line names.

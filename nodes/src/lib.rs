@@ -1,7 +1,7 @@
 //! Runs programs in any language as the nodes of a simulation, using Maelstrom's JSON protocol.
 //!
 //! Add [`ENTRY`] to a catalog, load a scenario whose protocol is `maelstrom`, and run it inside
-//! [`Program::bind`]. A scenario cannot name a program. Programs are not sandboxed.
+//! [`Program::bind`]. A scenario cannot name a program. Only WASI modules are sandboxed.
 
 mod client;
 mod config;
@@ -18,9 +18,12 @@ mod protocol;
 mod server;
 mod services;
 mod session;
+mod wasi;
 mod workload;
 
 pub use entry::ENTRY;
+#[doc(hidden)]
+pub use entry::run_length;
 pub use failure::NOT_REPEATABLE;
 #[doc(hidden)]
 pub use logs::{NodeLogs, capture_stderr};

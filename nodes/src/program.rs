@@ -10,9 +10,11 @@ use std::{fmt, fs};
 use rehearsal_sim::plan::Plan;
 use rehearsal_sim::simulation::Digest;
 
+use crate::config::Config;
 use crate::interpreter::Interpreter;
 use crate::process::Process;
 use crate::process::hosted::Spawn;
+use crate::wasi::Wasi;
 use crate::{entry, lock};
 
 thread_local! {
@@ -32,6 +34,7 @@ pub(crate) struct Shared {
     path: PathBuf,
     fingerprint: Digest,
     pub(crate) interpreter: Option<Interpreter>,
+    pub(crate) wasi: Option<Wasi>,
     /// Starts the nodes, in place of child processes.
     pub(crate) host: Option<Spawn>,
     /// Set once the program has asked for the lockstep extension, and so needs no launcher.
@@ -40,24 +43,36 @@ pub(crate) struct Shared {
 }
 
 impl Program {
-    /// Opens an executable, or a Python or JavaScript source file, without running it.
+    /// Opens an executable, a WASI module, a Python, JavaScript or Go file, or the folder of a Go
+    /// package, without running it. Go is built with the `go` command.
     ///
     /// # Errors
-    /// If the file is unreadable or not executable, or if its interpreter is missing.
+    /// If the file is unreadable, invalid or not executable, or if its interpreter or toolchain is
+    /// missing. If Go code does not build, its runs fail; [`Program::check`] reports that earlier.
     pub fn new(path: impl AsRef<Path>) -> Result<Program, String> {
-        let path = path.as_ref();
-        Program::open(path).map_err(|cause| format!("cannot run {}: {cause}", path.display()))
+        Program::among(path.as_ref(), None)
     }
 
-    fn open(path: &Path) -> Result<Program, Box<dyn std::error::Error>> {
+    /// Like [`Program::new`], but a Go file is built only with `files`, not with its whole folder.
+    #[doc(hidden)]
+    pub fn among(path: &Path, files: Option<&[PathBuf]>) -> Result<Program, String> {
+        Program::open(path, files)
+            .map_err(|cause| format!("cannot run {}: {cause}", path.display()))
+    }
+
+    fn open(path: &Path, files: Option<&[PathBuf]>) -> Result<Program, Box<dyn std::error::Error>> {
         let metadata = fs::metadata(path)?;
-        if !metadata.is_file() {
+        if !metadata.is_file() && !metadata.is_dir() {
             return Err("it is not a file".into());
         }
-        let content = fs::read(path)?;
-        let interpreter = Interpreter::find(path, &content)?;
+        let content = if metadata.is_file() { fs::read(path)? } else { Vec::new() };
+        let wasi = Wasi::open(path, &content, files)?;
+        let interpreter = if wasi.is_none() { Interpreter::find(path, &content)? } else { None };
         #[cfg(unix)]
-        if interpreter.is_none() && std::os::unix::fs::MetadataExt::mode(&metadata) & 0o111 == 0 {
+        if wasi.is_none()
+            && interpreter.is_none()
+            && std::os::unix::fs::MetadataExt::mode(&metadata) & 0o111 == 0
+        {
             return Err("it is not executable; try `chmod +x`".into());
         }
         let mut fingerprint = Digest::default();
@@ -66,6 +81,7 @@ impl Program {
             path: std::path::absolute(path)?,
             fingerprint,
             interpreter,
+            wasi,
             host: None,
             speaks_lockstep: AtomicBool::new(false),
             idle_launchers: Mutex::default(),
@@ -80,6 +96,7 @@ impl Program {
             path: PathBuf::new(),
             fingerprint: Digest::default(),
             interpreter: None,
+            wasi: None,
             host: Some(spawn),
             speaks_lockstep: AtomicBool::new(false),
             idle_launchers: Mutex::default(),
@@ -93,9 +110,26 @@ impl Program {
         Program { allows_real_time: false, ..self }
     }
 
-    /// A hash of the program's file, without the files that it imports.
+    /// A hash of the program's file, without the files that it imports. For Go, a hash of the
+    /// built program.
     pub fn fingerprint(&self) -> u64 {
-        self.shared.fingerprint.value()
+        self.shared.wasi.as_ref().map_or(self.shared.fingerprint, Wasi::fingerprint).value()
+    }
+
+    /// Checks that a Go program or WASI module can run with the clock that a `maelstrom` plan selects.
+    ///
+    /// # Errors
+    /// The cause, which may span several lines, and a hint.
+    pub fn check(&self, plan: &Plan) -> Result<(), (String, &'static str)> {
+        let config = plan.config.0.downcast_ref::<Config>();
+        let both = self.shared.wasi.as_ref().zip(config);
+        both.map_or(Ok(()), |(wasi, config)| wasi.check(config.real_time))
+    }
+
+    /// Why a Go program has no WASI module, and whether the compiler rejected its source.
+    #[doc(hidden)]
+    pub fn build_failure(&self) -> Option<(&str, bool)> {
+        self.shared.wasi.as_ref()?.build_failure()
     }
 
     /// Uses this program for the runs that `work` starts on the current thread.
@@ -122,15 +156,22 @@ impl Program {
 
     /// Runs a `maelstrom` plan in virtual time, and returns why it needs the real clock, if it does.
     pub fn needs_real_time(&self, plan: &Plan, seed: u64) -> Option<String> {
+        let config = plan.config.0.downcast_ref::<Config>();
+        if self.shared.wasi.is_some() && config.is_some_and(|config| !config.real_time) {
+            return None;
+        }
         self.bind(|| entry::needs_real_time(plan, seed))
     }
 
-    pub(crate) fn command(&self, with_launcher: bool) -> Command {
-        let Shared { path, interpreter, .. } = &*self.shared;
-        let Some(interpreter) = interpreter else { return Command::new(path) };
+    pub(crate) fn command(&self, with_launcher: bool) -> Result<Command, String> {
+        let Shared { path, interpreter, wasi, .. } = &*self.shared;
+        if let Some(wasi) = wasi {
+            return wasi.native().map(Command::new);
+        }
+        let Some(interpreter) = interpreter else { return Ok(Command::new(path)) };
         let mut command = interpreter.command(with_launcher);
         command.arg(path);
-        command
+        Ok(command)
     }
 }
 

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use rehearsal_sim::check::Explanation;
 use rehearsal_sim::plan::Plan;
 use rehearsal_sim::protocol::NodeId;
-use rehearsal_sim::time::Span;
+use rehearsal_sim::time::{LocalTime, SimTime, Span};
 
 use crate::Program;
 use crate::config::{Config, Workload};
@@ -17,11 +17,15 @@ use crate::message::Kind;
 use crate::nemesis::Nemesis;
 use crate::process::Driver;
 use crate::services::{self, Services};
+use crate::wasi::Host;
 use crate::workload::{FinalPolls, KeyPool};
 
 thread_local! {
     static CURRENT: RefCell<Option<Rc<Session>>> = const { RefCell::new(None) };
 }
+
+type Progress = fn(SimTime);
+const PROGRESS_INTERVAL: Span = Span::millis(50);
 
 pub(crate) struct Session {
     pub(crate) program: Option<Program>,
@@ -52,6 +56,10 @@ pub(crate) struct Session {
     /// The first error reply that indicates a defect in the program.
     pub(crate) first_error: OnceCell<String>,
     pub(crate) pacer: Pacer,
+    /// The process that runs the servers of a WASI program.
+    pub(crate) wasi_host: RefCell<Option<Host>>,
+    /// The callback for progress, and the time of its last call.
+    pub(crate) progress: Cell<Option<(Progress, SimTime)>>,
 }
 
 impl Session {
@@ -84,6 +92,8 @@ impl Session {
             counterexample: OnceCell::new(),
             first_error: OnceCell::new(),
             pacer: Pacer::default(),
+            wasi_host: RefCell::default(),
+            progress: Cell::default(),
         })
     }
 
@@ -96,6 +106,18 @@ impl Session {
 
     pub(crate) fn current() -> Rc<Session> {
         CURRENT.with_borrow(Clone::clone).expect("the catalog entry starts every run")
+    }
+
+    /// Reports progress by simulated time. The engine's own reports, which count events, would be
+    /// many seconds apart.
+    pub(crate) fn report_progress(&self, now: LocalTime) {
+        let now = SimTime(now.0.min(self.duration.0));
+        if let Some((report, last)) = self.progress.get()
+            && now >= last + PROGRESS_INTERVAL
+        {
+            self.progress.set(Some((report, now)));
+            report(now);
+        }
     }
 
     /// The ID by which programs and results know a server.

@@ -1,6 +1,7 @@
 //! `--bin`: selects the external program that the servers of a `maelstrom` scenario run. Only the
 //! command line can name a program; a scenario file cannot.
 
+use std::path::Path;
 use std::sync::Mutex;
 
 use clap::{Arg, ArgMatches, ValueHint};
@@ -10,7 +11,7 @@ use rehearsal_scenarios::Loaded;
 use rehearsal_scenarios::shrink::Budget;
 use rehearsal_sim::simulation::Digest;
 
-use super::{Failure, console, exec, options};
+use super::{Failure, console, exec, options, progress};
 
 /// Runs of an external program cost far more than those of a built-in protocol, so shrinking and
 /// exploration get smaller budgets.
@@ -22,9 +23,9 @@ pub(super) const EXPLORE_RUNS: u64 = 200;
 static PATH: Mutex<Option<String>> = Mutex::new(None);
 
 pub(super) fn arg() -> Arg {
-    Arg::new("bin").long("bin").value_name("PROGRAM").value_hint(ValueHint::ExecutablePath).display_order(100).help(
-        "The program that the servers of a Maelstrom scenario run: an executable, or a Python or \
-         JavaScript file. It is not sandboxed",
+    Arg::new("bin").long("bin").value_name("PROGRAM").value_hint(ValueHint::AnyPath).display_order(100).help(
+        "The program that the servers of a Maelstrom scenario run: an executable, a WASI module, a Go \
+         package, or a Go, Python or JavaScript file. Only Go and WASI are sandboxed",
     )
 }
 
@@ -34,9 +35,13 @@ pub(super) struct Selection(());
 pub(super) fn select(matches: &ArgMatches) -> Result<Option<Selection>, Failure> {
     let path = matches.subcommand().and_then(|(_, args)| args.try_get_one::<String>("bin").ok()?);
     let Some(path) = path else { return Ok(None) };
-    let help = "--bin takes the path of one file; use a wrapper script to pass arguments";
-    let program =
-        Program::new(path).map_err(|error| Failure::new(console::escape_controls(&error), help))?;
+    let help = if Path::new(path).exists() {
+        "docs/guides/any-language.md lists the kinds of program"
+    } else {
+        "--bin takes the path of one file; use a wrapper script to pass arguments"
+    };
+    let program = progress::while_building(path, || Program::new(path))
+        .map_err(|error| Failure::new(console::escape_controls(&error), help))?;
     Program::set_default(Some(program));
     *lock(&PATH) = Some(path.clone());
     Ok(Some(Selection(())))
@@ -51,6 +56,11 @@ impl Drop for Selection {
 
 pub(super) fn is_set() -> bool {
     lock(&PATH).is_some()
+}
+
+/// Whether a value of `--bin` names Go source code.
+pub(super) fn is_go(path: &str) -> bool {
+    path.ends_with(".go") || Path::new(path).is_dir()
 }
 
 /// The path of the selected program.
@@ -78,10 +88,16 @@ pub(super) fn attach(points: &mut [Loaded]) -> Result<(), Failure> {
             "choose a Maelstrom scenario, such as maelstrom/broadcast",
         )),
         (Some(program), true) => {
+            let (path, fingerprint) = (path().unwrap_or_default(), program.fingerprint());
             for point in points {
+                program.check(&point.plan).map_err(|(cause, help)| {
+                    let text = format!("cannot run {path}: {cause}").replace('\t', "  ");
+                    let lines = Vec::from_iter(text.lines().map(console::escape_controls));
+                    Failure::new(lines.join("\n  "), help)
+                })?;
                 let mut digest = Digest::default();
                 digest.text(&point.fingerprint);
-                digest.word(program.fingerprint());
+                digest.word(fingerprint);
                 point.fingerprint = digest.to_string();
             }
             Ok(())

@@ -38,7 +38,8 @@ pub(super) struct RunGuard;
 pub(super) fn for_run(plan: &Plan) -> (RunGuard, Option<fn(SimTime)>) {
     let is_terminal = std::io::stderr().is_terminal();
     if is_terminal {
-        let bar = Bar { started: Instant::now(), length: plan.duration, shown: None };
+        let bar =
+            Bar { started: Instant::now(), length: rehearsal_nodes::run_length(plan), shown: None };
         BAR.set(Some(bar));
     }
     (RunGuard, is_terminal.then_some(update as fn(SimTime)))
@@ -73,6 +74,16 @@ fn new_bar(length: u64, template: &str) -> ProgressBar {
     let bar = ProgressBar::with_draw_target(Some(length), ProgressDrawTarget::stderr_with_hz(4));
     let style = ProgressStyle::with_template(template);
     bar.with_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()))
+}
+
+/// Shows a spinner while `--bin` opens a Go program, whose first build takes many seconds.
+pub(super) fn while_building<R>(path: &str, build: impl FnOnce() -> R) -> R {
+    let _spinner = super::bin::is_go(path).then(|| {
+        let bar = new_bar(0, "{spinner} building for WASI, {elapsed}");
+        bar.enable_steady_tick(Duration::from_millis(250));
+        Runs(bar)
+    });
+    build()
 }
 
 /// Creates the progress bar of a task.

@@ -79,7 +79,9 @@ fn was_edited_since(loaded: &Loaded, file: &Path) -> bool {
     let modified = |path: &Path| path.metadata().ok().filter(Metadata::is_file)?.modified().ok();
     let (stored, program) = (modified(file), bin::path());
     let mut inputs = loaded.remarks.source_names().chain(program.as_deref());
-    inputs.any(|name| modified(Path::new(name)) > stored)
+    // A Go program can consist of any number of files.
+    program.as_deref().is_some_and(bin::is_go)
+        || inputs.any(|name| modified(Path::new(name)) > stored)
 }
 
 /// The arguments of a `run` command line, without the program and the subcommand.

@@ -14,7 +14,7 @@ use crate::logs::Log;
 
 pub(super) struct Child {
     pub(super) group: Group,
-    pub(super) stdin: Sender<String>,
+    pub(super) stdin: Sender<Vec<u8>>,
     stdout: Receiver<Vec<u8>>,
     pub(super) stderr: Stderr,
 }
@@ -26,10 +26,10 @@ impl Child {
         let mut input = group.child.stdin.take().expect("stdin is piped");
         let mut output = group.child.stdout.take().expect("stdout is piped");
         let stderr = Stderr::collect(group.child.stderr.take().expect("stderr is piped"), log)?;
-        let (stdin, lines) = mpsc::channel::<String>();
+        let (stdin, lines) = mpsc::channel::<Vec<u8>>();
         background(Box::new(move || {
             // Ignore write errors: if the process has exited, `Child::receive` reports it.
-            let _ = lines.iter().try_for_each(|line| input.write_all(line.as_bytes()));
+            let _ = lines.iter().try_for_each(|line| input.write_all(&line));
         }))?;
         let (chunks, stdout) = mpsc::sync_channel(256);
         background(Box::new(move || {

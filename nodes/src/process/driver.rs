@@ -1,19 +1,20 @@
-//! Runs one program step by step: through a launcher, by the lockstep extension, or in real time.
+//! Runs one program step by step: as a WASI module, through a launcher, by the lockstep extension, or
+//! in real time.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use rehearsal_sim::time::{LocalTime, Span};
 
-use super::{Process, Watchdog};
+use super::{MAX_STEP_LINES, Process, Watchdog};
 use crate::failure::Failure;
 use crate::message::{Envelope, Line};
 use crate::session::Session;
+use crate::wasi::Instance;
 use crate::{Program, lock, logs};
 
 /// How often the output of a real-time program is collected.
 const POLL: Span = Span::millis(2);
-const MAX_STEP_LINES: usize = 50_000;
 const STARTUP_FACTOR: u32 = 3;
 
 /// The input and output of one step.
@@ -29,6 +30,8 @@ pub(crate) struct Driver {
     program: Program,
     /// `None` before the first step and after a failure.
     process: Option<Process>,
+    /// Takes the place of the process if the program runs as a WASI module.
+    instance: Option<Instance>,
     name: String,
     /// The program's random seed, until it is sent with the first step.
     seed: Option<u64>,
@@ -43,6 +46,7 @@ impl Driver {
         Driver {
             program,
             process: None,
+            instance: None,
             name,
             seed,
             is_lockstep: true,
@@ -54,6 +58,10 @@ impl Driver {
     /// Runs a step. The first one starts the process, and must deliver `init`.
     pub(crate) fn step(&mut self, step: &mut Step<'_>, session: &Session) -> Result<(), Failure> {
         let limit = Duration::from_nanos(session.config.step_limit.0);
+        session.report_progress(step.now);
+        if self.program.shared.wasi.is_some() && !session.is_real_time {
+            return self.step_module(step, session, limit);
+        }
         if self.process.is_none() {
             return self.start(step, session, limit * STARTUP_FACTOR);
         }
@@ -72,7 +80,38 @@ impl Driver {
 
     /// Kills the process and returns the last lines of its stderr.
     pub(crate) fn kill(&mut self) -> Vec<String> {
-        self.process.take().map(Process::kill).unwrap_or_default()
+        let of_instance = self.instance.take().map(Instance::into_stderr);
+        self.process.take().map(Process::kill).or(of_instance).unwrap_or_default()
+    }
+
+    fn step_module(
+        &mut self,
+        step: &mut Step<'_>,
+        session: &Session,
+        limit: Duration,
+    ) -> Result<(), Failure> {
+        let mut instance = match self.instance.take() {
+            Some(instance) => instance,
+            None if session.config.real_time => return Err(Failure::forced_real_time()),
+            None => {
+                let wasi = self.program.shared.wasi.as_ref().expect("the program is a module");
+                Instance::new(wasi, &self.name, session)?
+            }
+        };
+        let mut result = Ok(());
+        let is_first = self.delivered == 0;
+        if !instance.speaks_lockstep() {
+            let input = self.encode(step).unwrap_or_default();
+            let limit = if is_first { limit * STARTUP_FACTOR } else { limit };
+            result = instance.step(step, (self.seed.filter(|_| is_first), &input), limit, session);
+            step.message = None;
+        }
+        if instance.speaks_lockstep() && result.is_ok() {
+            let input = self.lockstep_line(step);
+            result = instance.step(step, (None, &input), limit, session);
+        }
+        self.instance = Some(instance);
+        result
     }
 
     fn process(&mut self) -> &mut Process {
@@ -89,7 +128,7 @@ impl Driver {
         let is_direct = session.is_real_time || shared.speaks_lockstep.load(Ordering::Relaxed);
         if (shared.interpreter.is_some() || shared.host.is_some()) && !is_direct {
             if session.config.real_time {
-                return Err(Failure::NeedsRealTime("runs with maelstrom.real_time".to_owned()));
+                return Err(Failure::forced_real_time());
             }
             self.spawn(true, session)?;
             let is_reusable =
@@ -108,7 +147,9 @@ impl Driver {
         }
         self.spawn(false, session)?;
         self.write_message(step);
-        let Line::Message(first) = self.first_line(limit)? else { return Err(not_negotiated()) };
+        let Line::Message(first) = self.first_line(limit)? else {
+            return Err(Failure::not_negotiated());
+        };
         self.is_lockstep = first.requests_lockstep();
         step.sent.push(first);
         if self.is_lockstep {
@@ -128,7 +169,7 @@ impl Driver {
         let idle = may_reuse.then(|| lock(&self.program.shared.idle_launchers).pop()).flatten();
         let mut process = idle
             .map_or_else(|| Process::spawn(&self.program, with_launcher, log), Ok)
-            .map_err(|error| Failure::Exited(format!("could not be started: {error}")))?;
+            .map_err(Failure::not_started)?;
         if let Some(child) = process.child().filter(|_| session.config.log_stderr) {
             child.stderr.echo_as(&self.name);
         }
@@ -158,12 +199,17 @@ impl Driver {
         }
     }
 
-    fn lockstep(&mut self, step: &mut Step<'_>, limit: Duration) -> Result<(), Failure> {
+    fn lockstep_line(&mut self, step: &Step<'_>) -> String {
         let seed = self.seed.take().map_or_else(String::new, |seed| format!(r#","seed":{seed}"#));
         let message = self.encode(step).unwrap_or_else(|| "null".to_owned());
         let (now, wall) = (step.now.0, step.wall.0);
         // The launchers rely on `msg` being the last field.
-        self.process().write(format!(r#"{{"now":{now},"wall":{wall}{seed},"msg":{message}}}"#));
+        format!(r#"{{"now":{now},"wall":{wall}{seed},"msg":{message}}}"#)
+    }
+
+    fn lockstep(&mut self, step: &mut Step<'_>, limit: Duration) -> Result<(), Failure> {
+        let line = self.lockstep_line(step);
+        self.process().write(line);
         self.collect(step, Some(Watchdog::new(limit)))
     }
 
@@ -198,18 +244,12 @@ impl Driver {
                 Ok(Line::Unsupported(feature)) => {
                     return Err(Failure::NeedsRealTime(format!("uses {feature}")));
                 }
-                Ok(_) => return Err(not_negotiated()),
+                Ok(_) => return Err(Failure::not_negotiated()),
                 Err(failure) => result = result.and(Err(failure)),
             }
         }
-        Err(Failure::Flooded(format!("printed over {MAX_STEP_LINES} lines in one step")))
+        Err(Failure::too_many_lines())
     }
-}
-
-fn not_negotiated() -> Failure {
-    Failure::Invalid(
-        r#"ended a step, but did not start with an init_ok that has "lockstep": true"#.to_owned(),
-    )
 }
 
 impl Drop for Driver {

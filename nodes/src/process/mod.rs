@@ -9,24 +9,27 @@ mod watchdog;
 
 use std::collections::VecDeque;
 use std::io::{self, BufRead};
+use std::process::Command;
 use std::thread;
 
 use self::child::Child;
 pub(crate) use self::driver::{Driver, Step};
 use self::hosted::HostedProcess;
-use self::watchdog::Watchdog;
+pub(crate) use self::stderr::{Log as StderrLog, TAIL_LINES};
+pub(crate) use self::watchdog::Watchdog;
 use crate::Program;
 use crate::failure::Failure;
 use crate::logs::Log;
 
 const MAX_STEP_BYTES: usize = 16 << 20;
+pub(crate) const MAX_STEP_LINES: usize = 50_000;
 const CHUNK_BYTES: usize = 1 << 16;
 
 pub(crate) struct Process {
     backend: Backend,
     unread: VecDeque<u8>,
     partial_line: Vec<u8>,
-    step_bytes: usize,
+    pub(crate) step_bytes: usize,
 }
 
 enum Backend {
@@ -36,11 +39,20 @@ enum Backend {
 
 impl Process {
     fn spawn(program: &Program, with_launcher: bool, log: Option<Log>) -> io::Result<Process> {
-        let backend = match program.shared.host {
-            Some(spawn) => Backend::Hosted(spawn(with_launcher)),
-            None => Backend::Child(Child::spawn(program.command(with_launcher), log)?),
-        };
-        Ok(Process { backend, unread: VecDeque::new(), partial_line: Vec::new(), step_bytes: 0 })
+        match program.shared.host {
+            Some(spawn) => Ok(Process::new(Backend::Hosted(spawn(with_launcher)))),
+            None => {
+                Process::of_command(program.command(with_launcher).map_err(io::Error::other)?, log)
+            }
+        }
+    }
+
+    pub(crate) fn of_command(command: Command, log: Option<Log>) -> io::Result<Process> {
+        Ok(Process::new(Backend::Child(Child::spawn(command, log)?)))
+    }
+
+    fn new(backend: Backend) -> Process {
+        Process { backend, unread: VecDeque::new(), partial_line: Vec::new(), step_bytes: 0 }
     }
 
     /// The child process, unless the program is hosted.
@@ -48,15 +60,22 @@ impl Process {
         if let Backend::Child(child) = &mut self.backend { Some(child) } else { None }
     }
 
-    fn write(&self, line: String) {
+    pub(crate) fn write(&self, line: String) {
+        self.write_bytes((line + "\n").into_bytes());
+    }
+
+    pub(crate) fn write_bytes(&self, bytes: Vec<u8>) {
         match &self.backend {
-            Backend::Child(child) => drop(child.stdin.send(line + "\n")),
-            Backend::Hosted(process) => process.write(&(line + "\n")),
+            Backend::Child(child) => drop(child.stdin.send(bytes)),
+            Backend::Hosted(process) => process.write(&String::from_utf8_lossy(&bytes)),
         }
     }
 
     /// Returns the next line that is not blank. Without a watchdog, it does not wait for one.
-    fn read(&mut self, mut watchdog: Option<&mut Watchdog>) -> Result<Option<String>, Failure> {
+    pub(crate) fn read(
+        &mut self,
+        mut watchdog: Option<&mut Watchdog>,
+    ) -> Result<Option<String>, Failure> {
         loop {
             self.step_bytes += self.unread.read_until(b'\n', &mut self.partial_line).unwrap_or(0);
             if self.step_bytes.max(self.partial_line.len()) > MAX_STEP_BYTES {
@@ -83,7 +102,7 @@ impl Process {
     }
 
     /// Kills the process and returns the last lines of its stderr.
-    fn kill(self) -> Vec<String> {
+    pub(crate) fn kill(self) -> Vec<String> {
         match self.backend {
             Backend::Child(mut child) => {
                 child.group.kill();

@@ -9,9 +9,10 @@ use std::time::Duration;
 
 use super::{CHUNK_BYTES, background};
 use crate::failure::excerpt;
+use crate::session::Session;
 use crate::{lock, logs};
 
-const TAIL_LINES: usize = 20;
+pub(crate) const TAIL_LINES: usize = 20;
 
 pub(super) struct Stderr {
     log: Arc<Mutex<Log>>,
@@ -19,14 +20,24 @@ pub(super) struct Stderr {
 }
 
 #[derive(Default)]
-struct Log {
+pub(crate) struct Log {
     tail: VecDeque<String>,
     echo_as: Option<String>,
     capture: Option<logs::Log>,
 }
 
 impl Log {
-    fn push(&mut self, mut line: &str) {
+    /// The log of a node that has no pipe of its own.
+    pub(crate) fn new(name: &str, session: &Session) -> Log {
+        let echo_as = session.config.log_stderr.then(|| name.to_owned());
+        Log { tail: VecDeque::new(), echo_as, capture: logs::of(name) }
+    }
+
+    pub(crate) fn into_tail(self) -> Vec<String> {
+        self.tail.into()
+    }
+
+    pub(crate) fn push(&mut self, mut line: &str) {
         // A reused launcher writes this marker when it starts another node. Earlier lines belong to
         // the previous node.
         if let Some((_, rest)) = line.rsplit_once("\0next node\0") {

@@ -10,7 +10,7 @@ use crate::failure::Failure;
 /// The unit of CPU time in `/proc`.
 const TICK: Duration = Duration::from_millis(10);
 
-pub(super) struct Watchdog {
+pub(crate) struct Watchdog {
     pub(super) limit: Duration,
     /// `None` on WebAssembly, which has no clock. There the host enforces the limit.
     sampled: Option<Instant>,
@@ -22,7 +22,7 @@ pub(super) struct Watchdog {
 impl Watchdog {
     pub(super) const INTERVAL: Duration = Duration::from_millis(100);
 
-    pub(super) fn new(limit: Duration) -> Watchdog {
+    pub(crate) fn new(limit: Duration) -> Watchdog {
         Watchdog {
             limit,
             sampled: (!cfg!(target_family = "wasm")).then(Instant::now),

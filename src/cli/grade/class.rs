@@ -37,7 +37,7 @@ pub(super) fn find(
     };
     if path.metadata().map_err(unreadable)?.is_dir() && student.is_none() {
         let mut inside = entries(path).map_err(unreadable)?;
-        if !inside.iter().any(|entry| marks_submission(entry)) {
+        if !inside.iter().any(|entry| marks_submission(entry) || entry.ends_with("main.go")) {
             let is_own = |entry: &Path| {
                 let mut parents = own.iter().flat_map(|file| file.ancestors());
                 own.iter().any(|file| is_same_file(entry, file))
@@ -212,7 +212,9 @@ fn check_is_one_submission(
     let programs = || parts.iter().filter(|part| names::is_copy_of("node", &names::name(part)));
     let modules: Vec<String> = others
         .into_iter()
-        .filter(|path| path.extension().is_some())
+        .filter(|path| {
+            path.extension().is_some() && (!files::is_go(path) || files::is_program(path))
+        })
         .filter(|path| programs().any(|program| program.extension() == path.extension()))
         .map(|path| display_path(path))
         .collect();

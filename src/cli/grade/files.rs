@@ -92,22 +92,34 @@ fn head(file: &Path, bytes: u64) -> io::Result<Vec<u8>> {
     Ok(start)
 }
 
-/// Whether a file is a script or a compiled program. The executable bit is ignored, because
-/// downloads lose it and some file systems set it on every file.
+/// Whether a file is a script, a compiled program or the main file of a Go program. The executable
+/// bit is ignored, because downloads lose it and some file systems set it on every file.
 pub(super) fn is_program(file: &Path) -> bool {
     let start = head(file, 16).unwrap_or_default();
-    has_extension(file, &["py", "js", "mjs", "cjs", "exe"])
+    has_extension(file, &["py", "js", "mjs", "cjs", "exe", "wasm"])
+        || (is_go(file)
+            && text(file).lines().any(|line| line.trim_start().starts_with("func main(")))
         || start.starts_with(b"#!")
         || start.starts_with(b"\x7fELF")
         || (file.extension().is_none() && start.contains(&0))
 }
 
+pub(super) fn is_go(file: &Path) -> bool {
+    file.extension().is_some_and(|extension| extension == "go")
+}
+
+/// Whether a program runs as a WASI module. A `#!` line overrides a file's extension.
+pub(super) fn is_isolated(file: &Path) -> bool {
+    head(file, 4).is_ok_and(|start| start == b"\0asm" || (is_go(file) && !start.starts_with(b"#!")))
+}
+
 /// Explains why a file cannot be a program at all, such as an empty file or a PDF. A program that
 /// merely has errors gives `None`.
 pub(super) fn why_not_a_program(file: &Path) -> Option<String> {
-    // The magic numbers of scripts, ELF, Windows executables, and thin and universal Mach-O.
-    const EXECUTABLE: [&[u8]; 5] =
-        [b"#!", b"\x7fELF", b"MZ", b"\xcf\xfa\xed\xfe", b"\xca\xfe\xba\xbe"];
+    // The magic numbers of scripts, WebAssembly, ELF, Windows executables, and thin and universal
+    // Mach-O.
+    const EXECUTABLE: [&[u8]; 6] =
+        [b"#!", b"\0asm", b"\x7fELF", b"MZ", b"\xcf\xfa\xed\xfe", b"\xca\xfe\xba\xbe"];
     let bytes = match head(file, MAX_BYTES) {
         Ok(bytes) => bytes,
         Err(error) => return Some(console::describe_io_error(&error)),

@@ -25,7 +25,9 @@ use super::{Exit, Failure, console, junit, options};
 
 /// Arguments of `grade`.
 #[derive(clap::Args, Debug)]
-#[command(after_help = "Submitted programs are not sandboxed: they run with your permissions.")]
+#[command(
+    after_help = "Only Go and WASI programs are sandboxed. Other programs run with your permissions."
+)]
 pub(crate) struct Args {
     /// A bundled exercise (see `exercise`) or an exercise file
     #[arg(value_hint = clap::ValueHint::FilePath)]
@@ -39,6 +41,9 @@ pub(crate) struct Args {
     /// Derive the seeds that the class shares from this text, to hide them from students
     #[arg(long, value_name = "TEXT")]
     secret: Option<String>,
+    /// Run only Go and WASI programs, which are sandboxed, and flag all others
+    #[arg(long)]
+    isolated: bool,
     /// Write the scores as CSV
     #[arg(long, value_name = "FILE")]
     csv: Option<PathBuf>,
@@ -86,6 +91,9 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
             format!("--gradescope takes one submission, but there are {}", class.len()),
             "omit it: each student's feedback folder gets a results.json",
         ));
+    }
+    if args.isolated {
+        class.iter_mut().for_each(Submission::require_isolation);
     }
     let is_named = args.student.is_some();
     let ids: Vec<String> =
@@ -175,11 +183,23 @@ fn grade_task(task: &Task, submission: &Submission, seeds: Range<u64>) -> Result
     }
     let graded = |answer: &Value| exec::catch_panic(|| grade(task, answer, seeds.clone()));
     let result = match (&task.kind, &submission.program, &submission.answers) {
-        (Kind::Program, Some(Ok(path)), _) => Ok(match Program::new(path) {
-            Ok(program) => program.repeatable_only().bind(|| graded(&Value::Null)),
-            // A missing interpreter is not the student's fault.
-            Err(why) => Ok(Grade::new(RunVerdict::Inconclusive, why)),
-        }),
+        (Kind::Program, Some(Ok(path)), _) => {
+            Ok(match Program::among(path, submission.uploads.as_deref()) {
+                Ok(program) => match program.build_failure() {
+                    None => program.repeatable_only().bind(|| graded(&Value::Null)),
+                    Some((why, is_compile_error)) => {
+                        let verdict = if is_compile_error {
+                            RunVerdict::Fail
+                        } else {
+                            RunVerdict::Inconclusive
+                        };
+                        Ok(Grade::new(verdict, format!("cannot run {}: {why}", display_path(path))))
+                    }
+                },
+                // A missing interpreter is not the student's fault.
+                Err(why) => Ok(Grade::new(RunVerdict::Inconclusive, why)),
+            })
+        }
         (_, _, Some(Ok(answers))) => answers.get(task).map(graded),
         _ => unreachable!("a task's part of a submission is present, or has a problem"),
     };

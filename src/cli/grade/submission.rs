@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use rehearsal_scenarios::exercise::{Answers, Exercise, Kind, Task};
 
-use super::files::{self, imports, is_program, is_starter};
+use super::files::{self, imports, is_go, is_program, is_starter};
 use super::names::{
     self, ANSWERS, has_extension, is_archive, is_attachment, is_copy_of, is_source,
 };
@@ -17,6 +17,8 @@ pub(super) struct Submission {
     pub(super) student: String,
     pub(super) answers: Option<Result<Answers, Problem>>,
     pub(super) program: Option<Result<PathBuf, Problem>>,
+    /// If the program lies in a class folder, the files beside it that belong to this student.
+    pub(super) uploads: Option<Vec<PathBuf>>,
     /// Notes for the teacher, such as which files were graded or ignored.
     pub(super) notes: Vec<String>,
 }
@@ -84,7 +86,8 @@ impl Submission {
         let [needs_answers, needs_program] = needs(exercise);
         let answers = needs_answers.then(|| read_answers(file, exercise));
         let program = needs_program.then(|| read_program(file));
-        Submission { student, answers, program, notes: Vec::new() }.with_ignored_lines()
+        Submission { student, answers, program, uploads: None, notes: Vec::new() }
+            .with_ignored_lines()
     }
 
     /// Searches one student's files and folders for the answers and the program.
@@ -102,7 +105,9 @@ impl Submission {
         if is_graded && !archives.is_empty() {
             notes.push(format!("did not open {archives}"));
         }
-        Submission { student, answers, program, notes }.with_ignored_lines()
+        let is_upload = matches!(&program, Some(Ok(file)) if roots.contains(file));
+        let uploads = is_upload.then(|| roots.to_vec());
+        Submission { student, answers, program, uploads, notes }.with_ignored_lines()
     }
 
     /// Marks every part as ambiguous, because `folder` may hold the work of several students.
@@ -118,7 +123,17 @@ impl Submission {
         let [needs_answers, needs_program] = needs(exercise);
         let answers = needs_answers.then(|| Err(problem()));
         let program = needs_program.then(|| Err(problem()));
-        Submission { student, answers, program, notes: Vec::new() }
+        Submission { student, answers, program, uploads: None, notes: Vec::new() }
+    }
+
+    /// Flags a program that would run outside the WASI sandbox.
+    pub(super) fn require_isolation(&mut self) {
+        if let Some(Ok(file)) = &self.program
+            && !files::is_isolated(file)
+        {
+            let why = "--isolated runs only Go source and WASI modules";
+            self.program = Some(Err(Problem::unreadable(file, why)));
+        }
     }
 
     fn with_ignored_lines(mut self) -> Submission {
@@ -240,21 +255,25 @@ fn find_program(
     exercise: &Exercise,
     notes: &mut Vec<String>,
 ) -> Result<PathBuf, Problem> {
-    let all = files.iter().filter(|file| is_named_program(file) || is_program(file));
+    // Beside a Go program, `node.go` without a `main` function is only a part of it.
+    let has_go = files.iter().any(|file| is_go(file) && is_program(file));
+    let is_named = |file: &Path| is_named_program(file) && !(has_go && is_go(file));
+    let all = files.iter().filter(|file| is_named(file) || is_program(file));
     let (starters, mut own): (Vec<_>, Vec<_>) = all.partition(|file| is_starter(file, exercise));
     own.retain(|file| is_named_program(file) || !starters.iter().any(|it| imports(it, file)));
-    let is_other_work = |file: &&PathBuf| is_attachment(file) || is_source(file);
+    let is_other_work =
+        |file: &&PathBuf| (is_attachment(file) || is_source(file)) && !starters.contains(file);
     if own.is_empty() && !starters.is_empty() {
         if let Some(file) = files.iter().find(is_other_work) {
             return Err(Problem::unsupported(file));
         }
         own = starters;
     }
-    // The lowest rank wins. A compiled `node` is preferred to its source file in the same folder.
+    // The lowest rank wins. A compiled program is preferred to its source file in the same folder.
     let rank = |file: &PathBuf| {
         let is_named = is_named_program(file);
         let is_executable = is_named && file.extension().is_none();
-        (!is_named, file.components().count(), !is_program(file), !is_executable)
+        (!is_named, file.components().count(), !is_program(file), !is_executable, is_go(file))
     };
     let Some(best) = own.iter().map(|file| rank(file)).min() else {
         return Err(Problem::missing("program such as node.py", files, roots));

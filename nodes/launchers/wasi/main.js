@@ -1,0 +1,151 @@
+// Runs the nodes of a simulation as instances of one WASI module, which is compiled once.
+//
+// A module blocks inside system calls, so each node has a thread, identified by its slot. Only one
+// thread runs at a time: after its step, it reads the next one and wakes the thread that it is for.
+//
+//   out  ready | invalid TEXT            once, after compiling
+//   in   SLOT NOW WALL SEED INPUT        a step; a SEED other than `-` replaces the slot's node
+//   out  stdout LINE | stderr LINE       any number of these, then one of:
+//   out  idle WAKE | exit TEXT | spin TEXT
+"use strict";
+
+const { readSync, writeSync } = require("fs");
+const { Worker } = require("worker_threads");
+const { Memory, run } = require("./calls.js");
+const { Machine, Stop } = require("./machine.js");
+const { compile } = require("./module.js");
+
+const SLOTS = 256;
+const SLOT = { unused: 0, waiting: 1, running: 2 };
+const MAX_STEP_BYTES = 32 << 20;
+const NEWLINE = 10;
+const REPLACED = Symbol("the slot has a new node");
+
+/**
+ * @typedef {object} Shared
+ * @property {WebAssembly.Module} compiled
+ * @property {Int32Array} slots The state of each slot's thread.
+ * @property {Uint8Array} line The current step.
+ * @property {Record<string, string>} sources
+ */
+
+/** @param {Uint8Array} buffer @param {number} at @param {number} size */
+function readSome(buffer, at, size) {
+  const count = readSync(0, buffer, at, size, null);
+  // The simulator has ended. In a worker, `process.exit` would end only the thread.
+  if (count === 0) process.kill(process.pid, "SIGKILL");
+  return count;
+}
+
+/** @param {Buffer} data */
+function writeAll(data) {
+  for (let done = 0; done < data.length; ) done += writeSync(1, data, done);
+}
+
+/** @param {Shared} shared @param {number} slot */
+function spawn(shared, slot) {
+  shared.slots[slot] = SLOT.running;
+  const options = { eval: true, workerData: { shared, slot }, resourceLimits: { stackSizeMb: 64 } };
+  return new Worker(shared.sources["./boot.js"], options);
+}
+
+/** A thread's connection to the simulator. */
+class Link {
+  /** @param {Shared} shared @param {number} slot */
+  constructor(shared, slot) {
+    this.shared = shared;
+    this.slot = slot;
+    this.line = Buffer.from(shared.line.buffer);
+    this.output = "";
+  }
+
+  /** @param {string} line Bytes, as Latin-1. */
+  print(line) {
+    this.output += `${line}\n`;
+    if (this.output.length > 1 << 16) this.flush();
+  }
+
+  flush() {
+    writeAll(Buffer.from(this.output, "latin1"));
+    this.output = "";
+  }
+
+  /** Returns when the shared line holds the next step of this slot. */
+  awaitTurn() {
+    const { line, shared } = this;
+    for (let size = 0; size === 0 || line[size - 1] !== NEWLINE; ) size += readSome(line, size, line.length - size);
+    const slot = parseInt(line.toString("latin1", 0, 4));
+    if (slot === this.slot) return;
+    Atomics.store(shared.slots, this.slot, SLOT.waiting);
+    if (Atomics.exchange(shared.slots, slot, SLOT.running) === SLOT.unused) spawn(shared, slot);
+    else Atomics.notify(shared.slots, slot);
+    while (Atomics.wait(shared.slots, this.slot, SLOT.waiting) !== "not-equal");
+  }
+
+  /** @returns {import("./machine.js").Step} */
+  step() {
+    const head = this.line.toString("latin1", 0, 80).split(" ", 4);
+    const input = this.line.subarray(head.join(" ").length + 1, this.line.indexOf(NEWLINE) + 1);
+    return {
+      now: Number(head[1]),
+      wall: BigInt(head[2]),
+      seed: head[3] === "-" ? undefined : BigInt(head[3]),
+      input: input.length > 1 ? Buffer.from(input) : undefined,
+    };
+  }
+
+  /** @param {number} wake */
+  endStep(wake) {
+    this.print(`idle ${wake < 2 ** 63 ? BigInt(wake) : "-"}`);
+    this.flush();
+    this.awaitTurn();
+    const step = this.step();
+    if (step.seed !== undefined) throw REPLACED;
+    return step;
+  }
+}
+
+/** Reports why a node ended. @param {unknown} error @param {Machine} machine */
+function report(error, machine) {
+  if (!(error instanceof Stop)) {
+    const frames = error instanceof Error ? (error.stack ?? "").split("\n").slice(1) : [];
+    const own = frames.filter((frame) => frame.includes("wasm://"));
+    machine.write("stderr", own.map((frame) => `\n${frame.replace(/ \(wasm:.*/, "")}`).join(""));
+  }
+  machine.write("stderr", "\n");
+  const cause = error instanceof Error ? error.message.replace(/\s+/g, " ") : "an uncaught exception";
+  machine.link.print(error instanceof Stop ? `${error.kind} ${error.text}` : `exit trapped: ${cause}`);
+  machine.link.flush();
+}
+
+/** Runs one node after another. @param {Shared} shared @param {number} slot */
+function serve(shared, slot) {
+  const link = new Link(shared, slot);
+  if (shared.line[0] === 0) link.awaitTurn();
+  for (;;) {
+    const machine = new Machine(link, link.step());
+    try {
+      run(shared.compiled, machine, new Memory());
+    } catch (error) {
+      if (error === REPLACED) continue;
+      report(error, machine);
+      link.awaitTurn();
+    }
+  }
+}
+
+/** @param {Record<string, string>} sources @param {Buffer<ArrayBuffer>} bytes */
+function start(sources, bytes) {
+  let compiled;
+  try {
+    compiled = compile(bytes);
+  } catch (error) {
+    const text = error instanceof Error ? error.message : String(error);
+    return writeAll(Buffer.from(`invalid ${text.replace("WebAssembly.Module():", "it is not valid WebAssembly:")}\n`));
+  }
+  writeAll(Buffer.from("ready\n"));
+  const slots = new Int32Array(new SharedArrayBuffer(4 * SLOTS));
+  spawn({ compiled, slots, line: new Uint8Array(new SharedArrayBuffer(MAX_STEP_BYTES)), sources }, 0);
+}
+
+module.exports = { serve, start };
