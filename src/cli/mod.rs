@@ -171,7 +171,7 @@ fn execute(catalog: &[Entry], args: Vec<OsString>, before_run: BeforeRun) -> Exi
     if let Some(called) = args.first() {
         options::remember_program(called);
     }
-    let args = maelstrom::repair_dashes(args);
+    let args = maelstrom::normalize(args);
     let parser = help::grouped(Cli::command());
     let matches = match parser.try_get_matches_from(redact::arguments(args, catalog)) {
         Ok(matches) => matches,

@@ -19,6 +19,7 @@ mod export;
 mod failures;
 mod flags;
 mod gallery;
+mod glomers;
 mod grade;
 mod grade_submissions;
 mod hunt;
@@ -26,6 +27,8 @@ mod input_files;
 #[cfg(unix)]
 mod interrupts;
 mod leaks;
+#[cfg(unix)]
+mod maelstrom;
 mod matrix_ranges;
 mod newcomer;
 mod node_launchers;

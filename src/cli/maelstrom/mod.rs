@@ -85,9 +85,13 @@ fn command(test: &Test) -> Result<Vec<String>, Failure> {
     Ok(words)
 }
 
-/// Repairs options of `maelstrom` that were pasted with a typographic dash, as in `–-nemesis`.
-/// Maelstrom passes such words to the program, and so runs without the option.
-pub(super) fn repair_dashes(mut args: Vec<OsString>) -> Vec<OsString> {
+/// Expands `test` to `maelstrom test`, so that this program can replace Maelstrom's in a script.
+/// Also repairs options that were pasted with a typographic dash, as in `–-nemesis`. Maelstrom
+/// passes such words to the program, and so runs without the option.
+pub(super) fn normalize(mut args: Vec<OsString>) -> Vec<OsString> {
+    if args.get(1).is_some_and(|subcommand| subcommand == "test") {
+        args.insert(1, "maelstrom".into());
+    }
     if args.get(1).is_none_or(|subcommand| subcommand != "maelstrom") {
         return args;
     }
