@@ -15,9 +15,12 @@ use crate::scenario::Source;
 use crate::warnings::Warnings;
 
 /// The error of the median at which the search ends.
-const GOOD: f64 = 0.04;
+const GOOD: f64 = 0.05;
 /// The error of the median above which the user is warned.
 const POOR: f64 = 0.1;
+
+/// The protocol's limit.
+const MAX_OPERATIONS: usize = 5000;
 
 /// The grouping, the number of latency bands and the maximum operations of each candidate.
 const CANDIDATES: [(GroupBy, usize, usize); 8] = [
@@ -26,9 +29,9 @@ const CANDIDATES: [(GroupBy, usize, usize); 8] = [
     (GroupBy::Path, 3, 300),
     (GroupBy::Operation, 3, 300),
     (GroupBy::Path, 9, 300),
-    (GroupBy::Service, 1, 700),
-    (GroupBy::Service, 3, 700),
-    (GroupBy::Service, 9, 700),
+    (GroupBy::Service, 1, MAX_OPERATIONS),
+    (GroupBy::Service, 3, MAX_OPERATIONS),
+    (GroupBy::Service, 9, MAX_OPERATIONS),
 ];
 
 pub(crate) struct Fit {
@@ -53,6 +56,9 @@ pub(crate) fn best(source: &Source<'_>, catalog: &[Entry]) -> Result<Fit, Failur
         else {
             continue;
         };
+        if model.iter().map(|operation| operation.variants.len()).sum::<usize>() > MAX_OPERATIONS {
+            continue;
+        }
         keeps_names |= by != GroupBy::Service;
         let scenario = source.write(&model);
         let loaded = load_text(scenario.as_bytes(), &Request::of("imported scenario"), catalog)?;
@@ -67,22 +73,21 @@ pub(crate) fn best(source: &Source<'_>, catalog: &[Entry]) -> Result<Fit, Failur
         }
     }
     let mut best = best.ok_or_else(|| {
-        let what = "the call graph exceeds the limit of 700 operations";
+        let what = format!("the call graph exceeds the limit of {MAX_OPERATIONS} operations");
         Failure::new(what, "export the traces of fewer entry points")
     })?;
     if best.error > POOR {
-        best.warnings.push(poor_fit(source, best.error));
+        best.warnings.push(poor_fit(&source.latencies, &best));
     }
     Ok(best)
 }
 
-fn poor_fit(source: &Source<'_>, error: f64) -> String {
-    let [below, above] = [0.48, 0.52].map(|rank| quantile(&source.latencies, rank) as f64);
-    let middle = source.latencies.len() / 2;
-    let gap = source.latencies[middle] as f64 / source.latencies[middle.saturating_sub(1)] as f64;
-    let cause = match gap.max(above / below) > 1.0 + POOR {
+fn poor_fit(latencies: &[u64], fit: &Fit) -> String {
+    let margin = 0.02_f64.max(0.5 / latencies.len() as f64);
+    let [below, above] = [0.5 - margin, 0.5 + margin].map(|rank| quantile(latencies, rank) as f64);
+    let cause = match (0.95 * below..1.05 * above).contains(&(fit.simulated.p50 as f64)) {
         true => "it lies in a gap between fast and slow traces, so compare other percentiles",
-        false => "check the calls and times below against a typical trace",
+        false => "check the scenario's calls and times against a typical trace",
     };
-    format!("the simulated median is {:.0} % from the observed one: {cause}", 100.0 * error)
+    format!("the simulated median is {:.0} % from the observed one: {cause}", 100.0 * fit.error)
 }

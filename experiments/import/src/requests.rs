@@ -15,6 +15,7 @@ use crate::span::{Kind, Span};
 use crate::tree::Forest;
 use crate::warnings::{Warning, Warnings};
 
+const MILLISECOND: u64 = 1_000_000;
 const MAX_CALLS: usize = 100_000;
 /// A service with more operation names, such as URLs that contain IDs, keeps only the common ones.
 const MAX_OPERATIONS: usize = 20;
@@ -121,7 +122,8 @@ impl Walk<'_> {
         let (forest, before) = (self.forest, self.calls.len());
         let span = &forest.spans[index];
         let callees = forest.children(index).filter(|at| self.is_call(span, &forest.spans[*at]));
-        let is_pair = span.kind == Kind::Client && callees.count() == 1;
+        let has_one_callee = callees.count() == 1;
+        let is_wrapper = !std::ptr::eq(span, self.handler) && forest.children(index).count() == 1;
         for at in forest.children(index) {
             let child = &forest.spans[at];
             if !self.is_call(span, child) {
@@ -131,7 +133,11 @@ impl Walk<'_> {
             let mut call = Request::of(child, at);
             call.is_async =
                 child.follows || child.kind == Kind::Consumer || span.kind == Kind::Producer;
-            if is_pair && !call.is_async {
+            // OpenTracing instrumentation often marks neither side of a call.
+            let is_unmarked = is_wrapper
+                && [span.kind, child.kind] == [Kind::Internal; 2]
+                && child.duration <= span.duration;
+            if (span.kind == Kind::Client && has_one_callee || is_unmarked) && !call.is_async {
                 self.pair(span, child, &mut call);
             }
             self.calls.push(call);
@@ -156,7 +162,7 @@ impl Walk<'_> {
 
     fn pair(&mut self, client: &Span, server: &Span, call: &mut Request) {
         // Timestamps that are rounded to a millisecond are not worth a warning.
-        let slack = client.duration / 10 + 1_000_000;
+        let slack = client.duration / 10 + MILLISECOND;
         if server.duration > client.duration + slack {
             self.warnings.add(Warning::OutlivesClient, 1);
         } else if server.start + slack < client.start || server.end() > client.end() + slack {
@@ -184,7 +190,13 @@ impl Walk<'_> {
         for call in &mut self.calls {
             // A request that fails may have abandoned a call that it was waiting for.
             let was_abandoned = request.failed && call.start < end;
-            call.is_async |= call.end() > end + call.elapsed / 10 && !was_abandoned;
+            // Java tracers often truncate start times to a millisecond.
+            let rounding = if start.is_multiple_of(MILLISECOND) {
+                MILLISECOND.min(request.duration / 4)
+            } else {
+                0
+            };
+            call.is_async |= call.end() > end + call.elapsed / 10 + rounding && !was_abandoned;
             if !call.is_async {
                 let call_end = call.end().clamp(start, end);
                 call.start = call.start.clamp(start, end);

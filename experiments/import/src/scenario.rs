@@ -1,6 +1,6 @@
 //! Writes a model as a commented scenario file.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rehearsal_core::sort::CompactSort;
 use rehearsal_experiments::text::counted;
@@ -118,12 +118,11 @@ impl<'a> Source<'a> {
 struct Graph<'a> {
     source: &'a Source<'a>,
     model: &'a [Operation],
-    /// `None` for the only operation of a service, which needs no name.
-    labels: Vec<Option<String>>,
+    labels: Vec<String>,
     /// The services in the order in which a request reaches them.
     order: Vec<Name>,
-    /// Whether each operation can be reached. One that only failed requests call may not be.
-    is_used: Vec<bool>,
+    /// The operations in that order. One that only failed requests call may be absent.
+    used: Vec<usize>,
 }
 
 impl<'a> Graph<'a> {
@@ -138,36 +137,35 @@ impl<'a> Graph<'a> {
             used.extend(callees.filter(|at| !std::mem::replace(&mut is_used[*at], true)));
             next += 1;
         }
-        let (mut labels, mut order) = (vec![None; model.len()], Vec::new());
+        let (mut labels, mut order) = (vec![String::new(); model.len()], Vec::new());
+        let mut taken = BTreeSet::new();
         for at in &used {
             let Operation { service, name, .. } = model[*at];
             order.extend(Some(service).filter(|service| !order.contains(service)));
-            let siblings: Vec<&usize> =
-                used.iter().filter(|at| model[**at].service == service).collect();
             let name = if name == Name::NONE { "(any)" } else { source.names.text(name) };
             let mut free =
-                (1..).map(|n| if n == 1 { name.to_owned() } else { format!("{name} #{n}") });
-            let label =
-                free.find(|label| siblings.iter().all(|at| labels[**at].as_ref() != Some(label)));
-            labels[*at] = label.filter(|_| siblings.len() > 1);
+                std::iter::once(name.to_owned()).chain((2..).map(|n| format!("{name} #{n}")));
+            labels[*at] =
+                free.find(|label| taken.insert((service, label.clone()))).unwrap_or_default();
         }
-        Graph { source, model, labels, order, is_used }
+        Graph { source, model, labels, order, used }
     }
 
     fn operations(&self, service: Name) -> Vec<usize> {
-        let mut all: Vec<usize> = (0..self.model.len()).collect();
-        all.retain(|at| self.is_used[*at] && self.model[*at].service == service);
-        all.compact_sort_by_key(|at| &self.labels[*at]);
+        let mut all = self.used.clone();
+        all.retain(|at| self.model[*at].service == service);
+        all.compact_sort_by_key(|at| self.source.names.text(self.model[*at].name));
         all
     }
 
     /// The keys that address an operation.
     fn address(&self, operation: usize) -> Vec<String> {
-        let service = &self.source.services[&self.model[operation].service];
-        let label = self.labels[operation]
-            .iter()
-            .map(|label| format!("operation = {}", toml_string(label)));
-        [format!("to = {}", toml_string(service))].into_iter().chain(label).collect()
+        let service = self.model[operation].service;
+        let mut keys = vec![format!("to = {}", toml_string(&self.source.services[&service]))];
+        if self.used.iter().any(|at| *at != operation && self.model[*at].service == service) {
+            keys.push(format!("operation = {}", toml_string(&self.labels[operation])));
+        }
+        keys
     }
 
     fn client(&self) -> String {
@@ -234,12 +232,7 @@ impl<'a> Graph<'a> {
             return text + &self.variant(only);
         }
         for (at, variant) in variants {
-            let original = self.source.names.text(self.model[at].name);
-            let label = toml_string(self.labels[at].as_deref().unwrap_or(if original.is_empty() {
-                "(any)"
-            } else {
-                original
-            }));
+            let label = toml_string(&self.labels[at]);
             text += &format!(
                 "[[services.graph.{key}.operations]]\nname = {label}\nweight = {}\n",
                 variant.requests

@@ -34,6 +34,8 @@ pub(crate) struct Variant {
 
 pub(crate) struct Call {
     pub(crate) target: Target,
+    /// The number of earlier calls with the same target.
+    nth: usize,
     pub(crate) probability: f64,
     /// How many requests made the call each number of times.
     pub(crate) repeats: BTreeMap<usize, usize>,

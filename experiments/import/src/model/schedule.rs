@@ -1,7 +1,7 @@
 //! Finds the order and the parallelism of a variant's calls, and the time that remains for itself.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BinaryHeap};
+use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 
 use rehearsal_core::sort::CompactSort;
 
@@ -12,26 +12,61 @@ use crate::warnings::{Warning, Warnings};
 /// Bounds the work of comparing every pair of calls. The remaining requests are not compared.
 const MAX_COMPARISONS: usize = 200_000;
 
-/// One request's calls to each target, in order of their start.
-type Series<'a> = BTreeMap<Target, Vec<&'a Request>>;
+/// A longer series of calls is always written with `repeat`.
+const MAX_SEPARATE: usize = 4;
 
-fn series<'a>(grouped: &'a Grouped<'_>, request: usize) -> Series<'a> {
-    let mut series = Series::new();
-    grouped.calls(request).for_each(|(target, call)| series.entry(target).or_default().push(call));
-    series
+/// Identifies an entry of `calls`: its target, and which of the entries with that target it is.
+type Step = (Target, usize);
+
+/// The requests of one variant.
+struct Members<'a> {
+    grouped: &'a Grouped<'a>,
+    requests: &'a [usize],
+    /// The targets whose calls each get an entry of their own.
+    separate: BTreeSet<Target>,
+}
+
+impl Members<'_> {
+    /// One request's calls for each step, in order of their start.
+    fn series(&self, request: usize) -> BTreeMap<Step, Vec<&Request>> {
+        let mut series: BTreeMap<Step, Vec<&Request>> = BTreeMap::new();
+        for (target, call) in self.grouped.calls(request) {
+            let mut step = (target, 0);
+            while self.separate.contains(&target) && series.contains_key(&step) {
+                step.1 += 1;
+            }
+            series.entry(step).or_default().push(call);
+        }
+        series
+    }
 }
 
 pub(super) fn summarize(
     grouped: &Grouped<'_>,
-    members: &[usize],
+    requests: &[usize],
     warnings: &mut Warnings,
 ) -> Variant {
-    let calls = arrange(grouped, members, tally(grouped, members));
-    let mut own_times = Vec::with_capacity(members.len());
-    for at in members {
-        let (duration, series) = (grouped.requests[*at].duration, series(grouped, *at));
+    let mut members = Members { grouped, requests, separate: BTreeSet::new() };
+    let mut calls = arrange(&members, tally(&members));
+    // A few calls to one target may belong to different parallel groups: (a, b) and then (a, c).
+    for call in calls.chunk_by(|_, next| next.is_parallel).filter(|group| group.len() > 1).flatten()
+    {
+        let counts = Vec::from_iter(call.repeats.keys());
+        if matches!(counts[..], [2..=MAX_SEPARATE])
+            && call.concurrency < *counts[0]
+            && call.probability == 1.0
+        {
+            members.separate.insert(call.target);
+        }
+    }
+    if !members.separate.is_empty() {
+        calls = arrange(&members, tally(&members));
+    }
+    let mut own_times = Vec::with_capacity(members.requests.len());
+    for at in members.requests {
+        let (duration, series) = (grouped.requests[*at].duration, members.series(*at));
         let waited = |call: &Call| {
-            let made = series.get(&call.target).filter(|_| !call.target.is_async);
+            let made = series.get(&(call.target, call.nth)).filter(|_| !call.target.is_async);
             made.map_or(0, |made| makespan(made, call.concurrency))
         };
         // Subtract what the model will wait for these calls, so that no time is lost or counted twice.
@@ -43,11 +78,11 @@ pub(super) fn summarize(
         warnings.add(Warning::Overlap, (actual.abs_diff(modelled) > duration / 10).into());
     }
     own_times.compact_sort();
-    let duration = mean(members.iter().map(|at| grouped.requests[*at].duration));
-    Variant { requests: members.len(), own_times, duration, error_rate: 0.0, calls }
+    let duration = mean(members.requests.iter().map(|at| grouped.requests[*at].duration));
+    Variant { requests: members.requests.len(), own_times, duration, error_rate: 0.0, calls }
 }
 
-/// The statistics of the calls to one target.
+/// The statistics of the calls of one step.
 #[derive(Default)]
 struct Tally {
     repeats: BTreeMap<usize, usize>,
@@ -59,13 +94,13 @@ struct Tally {
     position: f64,
 }
 
-/// Returns one call for each target, in their usual order. Asynchronous calls come last.
-fn tally(grouped: &Grouped<'_>, members: &[usize]) -> Vec<Call> {
-    let mut tallies: BTreeMap<Target, Tally> = BTreeMap::new();
-    for at in members {
-        let all = &grouped.requests[grouped.requests[*at].calls()];
-        for (target, made) in series(grouped, *at) {
-            let tally = tallies.entry(target).or_default();
+/// Returns one call for each step, in their usual order. Asynchronous calls come last.
+fn tally(members: &Members<'_>) -> Vec<Call> {
+    let mut tallies: BTreeMap<Step, Tally> = BTreeMap::new();
+    for at in members.requests {
+        let all = &members.grouped.requests[members.grouped.requests[*at].calls()];
+        for (step, made) in members.series(*at) {
+            let tally = tallies.entry(step).or_default();
             *tally.repeats.entry(made.len()).or_default() += 1;
             tally.peaks.extend((made.len() > 1).then(|| peak(&made)));
             tally.network_times.extend(made.iter().map(|call| call.elapsed - call.duration));
@@ -75,13 +110,14 @@ fn tally(grouped: &Grouped<'_>, members: &[usize]) -> Vec<Call> {
         }
     }
     let mut calls = Vec::new();
-    for (target, mut tally) in tallies {
+    for ((target, nth), mut tally) in tallies {
         let requests = tally.repeats.values().sum::<usize>() as f64;
         tally.peaks.compact_sort();
         tally.network_times.compact_sort();
         let call = Call {
             target,
-            probability: requests / members.len() as f64,
+            nth,
+            probability: requests / members.requests.len() as f64,
             concurrency: tally.peaks.get(tally.peaks.len() * 19 / 20).copied().unwrap_or(1),
             repeats: tally.repeats,
             is_parallel: false,
@@ -96,15 +132,15 @@ fn tally(grouped: &Grouped<'_>, members: &[usize]) -> Vec<Call> {
 }
 
 /// Puts calls that overlap, directly or through another call, into one parallel group.
-fn arrange(grouped: &Grouped<'_>, members: &[usize], calls: Vec<Call>) -> Vec<Call> {
-    let index: BTreeMap<Target, usize> =
-        calls.iter().zip(0..).map(|(c, at)| (c.target, at)).collect();
+fn arrange(members: &Members<'_>, calls: Vec<Call>) -> Vec<Call> {
+    let index: BTreeMap<Step, usize> =
+        calls.iter().zip(0..).map(|(c, at)| ((c.target, c.nth), at)).collect();
     // For each pair of calls, the time for which they overlapped and for which they could have.
     let mut overlaps: BTreeMap<(usize, usize), (f64, f64)> = BTreeMap::new();
     let mut comparisons = 0;
-    for at in members {
-        let mut series = series(grouped, *at);
-        series.retain(|target, _| !target.is_async);
+    for at in members.requests {
+        let mut series = members.series(*at);
+        series.retain(|(target, _), _| !target.is_async);
         for (position, (a, first)) in series.iter().enumerate() {
             for (b, second) in series.iter().take(position) {
                 let mut both = [&first[..], second].concat();
