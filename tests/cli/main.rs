@@ -23,6 +23,7 @@ mod glomers;
 mod grade;
 mod grade_submissions;
 mod hunt;
+mod import;
 mod input_files;
 #[cfg(unix)]
 mod interrupts;

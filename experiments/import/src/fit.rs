@@ -22,16 +22,20 @@ const POOR: f64 = 0.1;
 /// The protocol's limit.
 const MAX_OPERATIONS: usize = 5000;
 
-/// The grouping, the number of latency bands and the maximum operations of each candidate.
-const CANDIDATES: [(GroupBy, usize, usize); 8] = [
-    (GroupBy::Operation, 1, 300),
-    (GroupBy::Path, 1, 300),
-    (GroupBy::Path, 3, 300),
-    (GroupBy::Operation, 3, 300),
-    (GroupBy::Path, 9, 300),
-    (GroupBy::Service, 1, MAX_OPERATIONS),
-    (GroupBy::Service, 3, MAX_OPERATIONS),
-    (GroupBy::Service, 9, MAX_OPERATIONS),
+/// A larger graph is grouped by service.
+const MAX_NAMED_OPERATIONS: usize = 300;
+
+const CANDIDATES: [Detail; 10] = [
+    Detail { by: GroupBy::Operation, bands: 1, keeps_rare: false },
+    Detail { by: GroupBy::Path, bands: 1, keeps_rare: false },
+    Detail { by: GroupBy::Path, bands: 3, keeps_rare: false },
+    Detail { by: GroupBy::Operation, bands: 1, keeps_rare: true },
+    Detail { by: GroupBy::Operation, bands: 3, keeps_rare: true },
+    Detail { by: GroupBy::Path, bands: 9, keeps_rare: true },
+    Detail { by: GroupBy::Service, bands: 1, keeps_rare: false },
+    Detail { by: GroupBy::Service, bands: 3, keeps_rare: false },
+    Detail { by: GroupBy::Service, bands: 1, keeps_rare: true },
+    Detail { by: GroupBy::Service, bands: 9, keeps_rare: false },
 ];
 
 pub(crate) struct Fit {
@@ -44,22 +48,20 @@ pub(crate) struct Fit {
 pub(crate) fn best(source: &Source<'_>, catalog: &[Entry]) -> Result<Fit, Failure> {
     let median = quantile(&source.latencies, 0.5) as f64;
     let (mut best, mut keeps_names): (Option<Fit>, bool) = (None, false);
-    for (by, bands, limit) in CANDIDATES {
-        if by == GroupBy::Service
-            && keeps_names
-            && best.as_ref().is_some_and(|fit| fit.error <= POOR)
-        {
+    for detail in CANDIDATES {
+        let by_service = detail.by == GroupBy::Service;
+        if by_service && keeps_names && best.as_ref().is_some_and(|fit| fit.error <= POOR) {
             break;
         }
+        let limit = if by_service { MAX_OPERATIONS } else { MAX_NAMED_OPERATIONS };
         let mut warnings = Warnings::default();
-        let Some(model) = model::build(source.traces, Detail { by, bands }, limit, &mut warnings)
-        else {
+        let Some(model) = model::build(source.traces, detail, limit, &mut warnings) else {
             continue;
         };
         if model.iter().map(|operation| operation.variants.len()).sum::<usize>() > MAX_OPERATIONS {
             continue;
         }
-        keeps_names |= by != GroupBy::Service;
+        keeps_names |= !by_service;
         let scenario = source.write(&model);
         let loaded = load_text(scenario.as_bytes(), &Request::of("imported scenario"), catalog)?;
         let simulated = (loaded.entry.run)(&loaded.plan, 1, &RunOptions::QUIET).head.latency_ns;

@@ -1,6 +1,6 @@
 //! Decides which requests share one operation in the scenario.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rehearsal_core::sort::CompactSort;
 
@@ -24,6 +24,8 @@ pub(crate) struct Detail {
     /// The traces of each entry point are divided by latency into this many bands of equal size.
     /// This preserves the correlation between the spans of a trace, as in a cold start.
     pub(crate) bands: usize,
+    /// Whether rare combinations of calls get variants too, as for a gateway with many backends.
+    pub(crate) keeps_rare: bool,
 }
 
 /// The requests that were reached through the same sequence of operations.
@@ -32,8 +34,8 @@ struct Path {
     operation: Name,
     band: usize,
     caller: Option<usize>,
-    /// The length of the longest chain of calls below it. Paths of different heights are never
-    /// merged, so an operation cannot call itself.
+    /// The length of the longest chain of calls below it. A recursive operation has one group for
+    /// each height, so that the groups have no cycle.
     height: usize,
     /// The groups that it calls.
     callees: Vec<usize>,
@@ -44,6 +46,12 @@ struct Path {
 /// Returns the number of groups and the group of each request, or `None` above `limit` groups.
 pub(super) fn assign(traces: &Traces, detail: Detail, limit: usize) -> Option<(usize, Vec<usize>)> {
     let (mut paths, path_of) = paths(traces, detail.bands);
+    let node = |path: &Path| {
+        (path.service, if detail.by == GroupBy::Service { Name::NONE } else { path.operation })
+    };
+    let recursive = on_cycles(
+        paths.iter().filter_map(|path| Some((node(&paths[path.caller?]), node(path)))).collect(),
+    );
     // For each key, the groups and their mean durations.
     let mut groups: BTreeMap<_, Vec<(usize, f64)>> = BTreeMap::new();
     let (mut group_of, mut count) = (vec![0; paths.len()], 0);
@@ -51,9 +59,10 @@ pub(super) fn assign(traces: &Traces, detail: Detail, limit: usize) -> Option<(u
         let by_path = detail.by == GroupBy::Path;
         path.callees.compact_sort();
         path.callees.dedup();
-        let operation = if detail.by == GroupBy::Service { Name::NONE } else { path.operation };
+        let node = node(&path);
+        let height = if recursive.contains(&node) { path.height } else { 0 };
         let band = if by_path && path.caller.is_some() { 0 } else { path.band };
-        let alike = groups.entry((path.service, operation, path.height, band, path.callees));
+        let alike = groups.entry((node, height, band, path.callees));
         let (alike, mean) = (alike.or_default(), path.time / path.requests);
         let is_similar = |other: f64| !by_path || mean.max(other) <= mean.min(other) * SIMILAR;
         let group = alike.iter().find(|(_, other)| is_similar(*other)).map_or(count, |one| one.0);
@@ -68,6 +77,18 @@ pub(super) fn assign(traces: &Traces, detail: Detail, limit: usize) -> Option<(u
         }
     }
     Some((count, path_of.into_iter().map(|path| group_of[path]).collect()))
+}
+
+/// The nodes that are on a cycle, or between two cycles.
+fn on_cycles<T: Copy + Ord>(mut edges: BTreeSet<(T, T)>) -> BTreeSet<T> {
+    loop {
+        let (callers, callees): (BTreeSet<T>, BTreeSet<T>) = edges.iter().copied().unzip();
+        let before = edges.len();
+        edges.retain(|(from, to)| callees.contains(from) && callers.contains(to));
+        if edges.len() == before {
+            return callers;
+        }
+    }
 }
 
 /// Returns the paths, with callers before their callees, and the path of each request.

@@ -12,7 +12,7 @@ use crate::names::Name;
 use crate::requests::{Request, Traces};
 use crate::warnings::Warnings;
 
-/// An operation calls only operations that precede it in the model, so there are no cycles.
+/// No operation calls itself, directly or indirectly.
 pub(crate) struct Operation {
     pub(crate) service: Name,
     pub(crate) name: Name,
@@ -61,6 +61,7 @@ pub(crate) struct Target {
 struct Grouped<'a> {
     requests: &'a [Request],
     operations: Vec<usize>,
+    keeps_rare: bool,
 }
 
 impl Grouped<'_> {
@@ -87,7 +88,7 @@ pub(crate) fn build(
     let mut fails_caller = vec![false; count];
     let of_failed = requests.iter().filter(|request| request.failed).flat_map(Request::calls);
     (0..roots).chain(of_failed).for_each(|at| fails_caller[operations[at]] |= requests[at].failed);
-    let grouped = Grouped { requests, operations };
+    let grouped = Grouped { requests, operations, keeps_rare: detail.keeps_rare };
     let operation = |(members, fails_caller): (&Vec<usize>, bool)| {
         let first = &requests[members[0]];
         let is_named = members.iter().all(|at| requests[*at].operation == first.operation);

@@ -9,7 +9,9 @@ use crate::requests::Request;
 use crate::warnings::{Warning, Warnings};
 
 /// At most this many combinations of calls get a variant of their own.
-const MAX_COMBINATIONS: usize = 5;
+const MAX_COMBINATIONS: usize = 100;
+/// A combination is rare if it occurs in less than one request in this many.
+const RARE: usize = 10;
 
 /// The sorted, distinct targets of a request's calls.
 type Combination = Vec<Target>;
@@ -92,7 +94,7 @@ fn combinations(
     let mut found = by_combination(complete);
     // An aborted request skipped its later calls. It adds weight to the variant that it began.
     for (made, weight, members) in by_combination(aborted) {
-        let mut common = found.iter_mut().take(100);
+        let mut common = found.iter_mut().take(MAX_COMBINATIONS);
         match common.find(|(all, ..)| made.iter().all(|target| all.contains(target))) {
             Some((_, total, _)) => *total += weight,
             None => found.push((made, weight, members)),
@@ -102,7 +104,7 @@ fn combinations(
     let limit = if are_independent(&found, total as f64) { 0 } else { MAX_COMBINATIONS };
     let (mut variants, mut rest) = (Vec::new(), (0, Vec::new()));
     for (_, weight, members) in found {
-        if variants.len() < limit && weight * 20 >= total {
+        if variants.len() < limit && (grouped.keeps_rare || weight * RARE >= total) {
             variants.push((weight, members));
         } else {
             rest.0 += weight;
