@@ -147,6 +147,12 @@ pub trait Message: Clone + Debug + Kinds + 'static {
     /// stable. By default, the digest covers only the message's time, link, kind, sequence number
     /// and size.
     fn digest(&self, _digest: &mut Digest) {}
+
+    /// Formats the message for traces and the replay. Scripts always use `Debug`. Write the kind
+    /// and then the most important content, because the stage shows only about 30 characters.
+    fn fmt_message(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        Debug::fmt(self, f)
+    }
 }
 
 /// Identifies one of a node's timers. Arming a timer again replaces its deadline.

@@ -7,6 +7,7 @@ mod causal_chain;
 mod evidence;
 mod load;
 mod measured;
+mod narration;
 mod notation;
 mod trace;
 
@@ -20,15 +21,19 @@ use serde::{Deserialize, Serialize};
 pub use causal_chain::ChainStep;
 pub use evidence::{Check, CheckStatus, KeyFigure, Warning};
 pub(crate) use evidence::{EvidenceWriter, Metrics};
+#[doc(hidden)]
+pub use measured::TimedViolation;
+#[doc(hidden)]
+pub use narration::{NarratedStep, Narration, StageOptions};
 pub use notation::readable;
 pub(crate) use notation::with_names;
-#[doc(hidden)]
-pub use trace::is_outdated_output;
 pub use trace::{
     CallOutcome, CloseReason, ConnectionChange, Detail, DropReason, FaultScope, FaultType,
     FieldChange, NodeFault, Row, RowKind, Trace, TraceRow, UnsyncedWrites, Wait,
 };
-pub(crate) use trace::{Citation, MessageFilter, NewRow, Part, StatusStep};
+pub(crate) use trace::{Citation, CountdownLog, MessageFilter, NewRow, Part, StatusStep};
+#[doc(hidden)]
+pub use trace::{Countdown, is_outdated_output};
 
 use crate::check::Explanation;
 use crate::history::ExportedHistory;

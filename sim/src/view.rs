@@ -1,5 +1,7 @@
 //! Node state for traces and the replay: fields, logs, queues, graph edges and hash rings.
 
+mod stage;
+
 use std::fmt::{self, Display, Write as _};
 
 use crate::protocol::NodeId;

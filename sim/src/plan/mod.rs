@@ -38,7 +38,7 @@ pub use network_change::{Change, LinkSelector, NetworkChange, Scope};
 pub use node::PlannedNode;
 pub use process::ProcessFault;
 pub use processor::Processor;
-pub use settings::{Connections, Cpu, Settings};
+pub use settings::{Connections, Cpu, Settings, TimedRequest};
 pub use workload::{HotKeys, Load, SizeDistribution, Workload};
 
 use crate::protocol::NodeId;

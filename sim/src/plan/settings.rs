@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::ProcessFault;
 use crate::distribution::Distribution;
-use crate::time::Span;
+use crate::time::{SimTime, Span};
 
 /// The settings returned by [`Plan::settings`](super::Plan::settings).
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -28,6 +28,30 @@ pub struct Settings {
     /// Whether an open-loop workload calls only clients without a pending operation. While all are
     /// busy, the next arrival waits, so the rate is an upper bound.
     pub blocking_clients: bool,
+    /// Operations at fixed times, in addition to those that the plan's workload generates. A plan
+    /// without a workload makes no requests.
+    pub requests: Vec<TimedRequest>,
+}
+
+/// One operation at a fixed time.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct TimedRequest {
+    /// The time of the call.
+    pub at: SimTime,
+    /// The name of a node that accepts operations.
+    pub client: String,
+    /// The operation type, as an index into the service's kinds.
+    pub kind: usize,
+    /// The key.
+    pub key: u64,
+}
+
+impl TimedRequest {
+    /// Creates a request.
+    pub fn new(at: SimTime, client: String, kind: usize, key: u64) -> TimedRequest {
+        TimedRequest { at, client, kind, key }
+    }
 }
 
 /// Settings of the TCP-like transport.

@@ -1,8 +1,8 @@
 //! Parses the text fields of [`Measured`]. An expectation is stored in the scenario's TOML syntax,
 //! as `key = value`, followed by its `during` and `where`.
 
-use super::Measured;
-use crate::time::SimTime;
+use super::{Measured, RunSummary, ViolationKind};
+use crate::time::{SimTime, Span};
 
 const VIOLATED_AT: &str = "violated at ";
 
@@ -37,6 +37,44 @@ impl Measured {
     /// Whether a measurement reports a violation instead of a value.
     pub fn is_violation(measured: &str) -> bool {
         measured.starts_with(VIOLATED_AT)
+    }
+}
+
+/// A violation that occurred at a point in the run. Not a stable API.
+#[derive(Clone, Copy, Debug)]
+pub struct TimedViolation<'a> {
+    /// The property's name.
+    pub property: &'a str,
+    /// A one-sentence description.
+    pub message: &'a str,
+    /// The simulated time.
+    pub at_ns: u64,
+    /// Whether the scenario expects the violation.
+    pub is_expected: bool,
+}
+
+#[doc(hidden)]
+impl RunSummary {
+    /// The violations that have a time, expected or not, in order.
+    pub fn timed_violations(&self) -> Vec<TimedViolation<'_>> {
+        use ViolationKind::{Expectation, Nondeterminism};
+        let timed =
+            self.violations.iter().filter(|v| !matches!(v.kind, Expectation | Nondeterminism));
+        let mut all = Vec::from_iter(timed.map(|violation| TimedViolation {
+            property: &violation.property,
+            message: &violation.message,
+            at_ns: violation.at_ns,
+            is_expected: false,
+        }));
+        all.extend(self.expectations.iter().enumerate().filter_map(|(index, one)| {
+            let property = self.property_to_violate(index)?;
+            let (time, message) = one.measured.strip_prefix(VIOLATED_AT)?.split_once(": ")?;
+            // The text has whole microseconds. Round up, so that the violating event is included.
+            let at_ns = Span::parse(time).ok()?.0.saturating_add(999).min(self.virtual_ns);
+            Some(TimedViolation { property, message, at_ns, is_expected: true })
+        }));
+        all.sort_by_key(|violation| violation.at_ns);
+        all
     }
 }
 

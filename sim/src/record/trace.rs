@@ -10,6 +10,7 @@ mod invariants;
 mod legacy;
 mod render;
 mod stored;
+mod timers;
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -25,6 +26,9 @@ pub use self::detail::{
 };
 pub(super) use self::invariants::is_about_connection;
 pub use self::legacy::is_outdated_output;
+pub use self::timers::Countdown;
+pub(crate) use self::timers::CountdownLog;
+use super::Narration;
 use super::notation::readable;
 
 /// The events of a run, in order.
@@ -49,6 +53,9 @@ pub struct Trace {
     pub(crate) citations: Vec<Citation>,
     pub(crate) statuses: Vec<StatusStep>,
     pub(crate) chain: Option<StoredChain>,
+    narration: Narration,
+    /// Not serialized, because only the replay needs them, and it is stored in its own encoding.
+    pub(crate) countdowns: Vec<Countdown>,
 }
 
 /// The type of a trace row.
@@ -280,8 +287,9 @@ impl<'a> Row<'a> {
         }
     }
 
-    /// The message, event, timer, operation or result, as its `Debug` implementation writes it,
-    /// with the names of nodes. [`Detail`] describes the payloads of other rows. Empty for views.
+    /// The message, event, timer, operation or result, as its `Debug` implementation (or
+    /// `fmt_message` or `fmt_event`) writes it, with the names of nodes.
+    /// [`Detail`] describes the payloads of other rows. Empty for views.
     pub fn payload(&self) -> &'a str {
         if self.kind == RowKind::View { "" } else { self.raw }
     }
@@ -404,6 +412,22 @@ impl Trace {
 
     pub(crate) fn new(parts: Vec<Part>, streams: Vec<String>) -> Trace {
         Trace { parts, streams, ..Trace::default() }
+    }
+}
+
+// Data for reports. Not a stable API.
+#[doc(hidden)]
+impl Trace {
+    pub fn narration(&self) -> &Narration {
+        &self.narration
+    }
+
+    pub fn set_narration(&mut self, narration: Narration) {
+        self.narration = narration;
+    }
+
+    pub fn countdowns(&self) -> &[Countdown] {
+        &self.countdowns
     }
 }
 

@@ -10,6 +10,7 @@ use super::checksum::Checksum;
 use super::component_series::{ComponentSeriesSet, Latencies};
 use super::held_messages::HeldMessages;
 use super::littles_law::LittlesLawCheck;
+use super::message_text::{MessageText, TracedMessage};
 use super::named_counters::NamedCounters;
 use super::network::{MessageId, Network};
 use super::node_metrics::NodeMetrics;
@@ -328,7 +329,7 @@ impl Environment {
     /// Traces a sent message. If the run keeps a checksum instead of a trace, the body is hashed
     /// only at the send, because the run's digest already covers the delivery or loss.
     #[inline(always)]
-    pub(crate) fn trace_send(&mut self, msg_id: MessageId, body: &dyn Debug) {
+    pub(crate) fn trace_send(&mut self, msg_id: MessageId, body: &dyn TracedMessage) {
         if self.is_observed {
             self.keep_send(msg_id, body);
         }
@@ -336,10 +337,13 @@ impl Environment {
 
     #[cold]
     #[inline(never)]
-    fn keep_send(&mut self, msg_id: MessageId, body: &dyn Debug) {
+    fn keep_send(&mut self, msg_id: MessageId, body: &dyn TracedMessage) {
         match &mut self.checksum {
             Some(checksum) => checksum.add_debug(body),
-            None => self.keep_message(RowKind::Send, msg_id, Detail::Plain, Some(body)),
+            None => {
+                let body = MessageText { body, is_scripted: self.is_scripted };
+                self.keep_message(RowKind::Send, msg_id, Detail::Plain, Some(&body));
+            }
         }
     }
 
@@ -349,9 +353,10 @@ impl Environment {
     pub(crate) fn trace_delivery(
         &mut self,
         msg_id: MessageId,
-        body: &dyn Debug,
+        body: &dyn TracedMessage,
         wait: Option<Wait>,
     ) {
+        let body = &MessageText { body, is_scripted: self.is_scripted };
         self.keep_message(
             RowKind::Deliver,
             msg_id,

@@ -49,6 +49,8 @@ pub(crate) enum UntypedEvent {
     Arrival,
     /// A user of a closed-loop workload invokes an operation.
     User(u32),
+    /// A client receives the plan's timed request with this index.
+    Request(NodeId, u32),
     /// A `crash-loop` fault crashes or restarts a process.
     CrashLoopStep(u32, NodeId),
     /// A fault occurrence begins.
@@ -96,6 +98,7 @@ impl UntypedEvent {
             | UntypedEvent::RestartStopped(_, id)
             | UntypedEvent::Served(id)
             | UntypedEvent::Started(id)
+            | UntypedEvent::Request(id, _)
             | UntypedEvent::CrashLoopStep(_, id) => Some(*id),
             UntypedEvent::Swizzle { node, .. } | UntypedEvent::Reset { node, .. } => Some(*node),
             UntypedEvent::Refused(msg_id, ..) => Some(msg_id.from()),
@@ -125,7 +128,7 @@ impl UntypedEvent {
             UntypedEvent::Served(_) => "a processor finishes an input",
             UntypedEvent::Started(_) => "a process is ready",
             UntypedEvent::CrashLoopStep(..) => "a crash loop continues",
-            UntypedEvent::Arrival => "an operation arrives",
+            UntypedEvent::Arrival | UntypedEvent::Request(..) => "an operation arrives",
             UntypedEvent::User(_) => "a user calls",
             UntypedEvent::FaultBegins(_) => "a fault begins",
             UntypedEvent::FaultEnds(_) => "a fault ends",

@@ -56,6 +56,7 @@ mod host;
 mod leadership;
 mod link_counters;
 mod littles_law;
+mod message_text;
 mod metrics;
 #[doc(hidden)]
 pub mod model_check;

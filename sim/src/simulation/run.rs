@@ -138,6 +138,7 @@ impl<P: State> Simulation<'_, P> {
             Event::Untyped(UntypedEvent::Served(id)) => self.served(id),
             Event::Untyped(UntypedEvent::Arrival) => self.arrival(None),
             Event::Untyped(UntypedEvent::User(user)) => self.arrival(Some(user)),
+            Event::Untyped(UntypedEvent::Request(client, index)) => self.request(client, index),
             Event::Untyped(event) => self.engine().dispatch_untyped(event),
         }
     }
@@ -156,6 +157,14 @@ impl<P: State> Simulation<'_, P> {
             self.queue.push(next, Event::Untyped(UntypedEvent::Arrival));
         }
         self.call(client, user, next_operation);
+    }
+
+    #[cold]
+    fn request(&mut self, client: NodeId, index: u32) {
+        let request = &self.plan.settings().requests[index as usize];
+        let workload = self.env.workload.as_mut().expect("only a workload schedules requests");
+        let next_operation = workload.operation(request.kind, request.key);
+        self.call(client, None, next_operation);
     }
 }
 
@@ -188,6 +197,13 @@ impl<'a> dyn Engine<'a> + '_ {
         };
         for (at, event) in first {
             self.schedule(at, event);
+        }
+        let plan = self.plan();
+        for (index, request) in (0..).zip(&plan.settings().requests) {
+            let mut nodes = (0..).map(NodeId).zip(&plan.nodes);
+            if let Some((client, _)) = nodes.find(|(_, node)| node.name == request.client) {
+                self.schedule(request.at, UntypedEvent::Request(client, index));
+            }
         }
     }
 
@@ -246,6 +262,7 @@ impl<'a> dyn Engine<'a> + '_ {
             UntypedEvent::Synced(_)
             | UntypedEvent::Served(_)
             | UntypedEvent::Arrival
+            | UntypedEvent::Request(..)
             | UntypedEvent::User(_) => {
                 unreachable!("`dispatch_cold` handles these events")
             }

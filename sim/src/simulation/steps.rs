@@ -135,6 +135,9 @@ impl<P: State> Simulation<'_, P> {
         }
         recorded.clear();
         self.buffer = recorded;
+        if self.traced.is_some() {
+            self.trace_countdown(id);
+        }
         if let Some(reason) = self.exiting.take() {
             return self.engine().exit(id, reason);
         }
@@ -499,6 +502,9 @@ impl<P: State> Simulation<'_, P> {
     pub(super) fn release(&mut self, id: NodeId) {
         while let Some(mut effect) = self.nodes[id.index()].disk.release() {
             self.apply_or_hold(id, &mut effect, false);
+        }
+        if self.traced.is_some() {
+            self.trace_countdown(id);
         }
     }
 

@@ -70,6 +70,12 @@ impl<T: Clone + Ord + Hash> Timers<T> {
         }
     }
 
+    /// The timer with the earliest deadline. `None` also if there are too many to search.
+    pub(crate) fn earliest(&self) -> Option<&(T, Armed)> {
+        let Others::Few(list) = &self.others else { return None };
+        self.inline.iter().chain(list).min_by_key(|(_, armed)| (armed.deadline, armed.nth))
+    }
+
     /// All armed timers, sorted by value.
     pub(crate) fn names(&self) -> Vec<T> {
         self.sorted_by(|a, b| a.0.cmp(&b.0))

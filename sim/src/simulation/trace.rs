@@ -9,7 +9,9 @@ use std::fmt::{Debug, Write as _};
 use super::causes::Causes;
 use super::network::MessageId;
 use crate::protocol::NodeId;
-use crate::record::{Detail, NewRow, Part, Row, RowKind, Trace, TraceRow, with_names};
+use crate::record::{
+    CountdownLog, Detail, NewRow, Part, Row, RowKind, Trace, TraceRow, with_names,
+};
 
 /// Collects trace rows. Beyond the limit, it keeps the rows around the first fault (half of the
 /// limit) and the last rows, which lead up to any violation (at least a quarter).
@@ -34,6 +36,7 @@ pub(crate) struct Tracer {
     /// The latest timer row of each node. The node's next timer row often has the same payload, and
     /// then shares its storage.
     timers: BTreeMap<u32, u64>,
+    pub(super) countdowns: CountdownLog,
     /// A reusable buffer for payloads.
     pub(super) buffer: String,
 }
@@ -52,6 +55,7 @@ impl Tracer {
             known: BTreeMap::new(),
             named: BTreeMap::new(),
             timers: BTreeMap::new(),
+            countdowns: CountdownLog::default(),
             buffer: String::new(),
         }
     }
@@ -200,6 +204,10 @@ impl Tracer {
         let mut trace = Trace::new(parts, self.streams);
         (trace.omitted, trace.window) = (self.omitted, window);
         (trace.citations, trace.statuses) = (self.citations.violations, self.citations.statuses);
+        // An incomplete log would show stale timers for the rest of the run.
+        if !self.countdowns.is_full() {
+            trace.countdowns = self.countdowns.all;
+        }
         trace
     }
 }

@@ -10,9 +10,12 @@ use super::host::State;
 use super::step_recorder::Recorder;
 use super::{Simulation, StepCause};
 use crate::effects::{BufferedEffect, Effect};
-use crate::protocol::NodeId;
-use crate::record::{Detail, RowKind};
+use crate::protocol::{Kinds as _, NodeId};
+use crate::record::{Countdown, Detail, RowKind};
 use crate::view::{PackedFields, View};
+
+/// The largest cluster whose timers the replay draws.
+const MAX_COUNTDOWN_NODES: usize = 24;
 
 /// The typed state of a traced run. Each `u64` is the ID of a trace row.
 pub(super) struct TraceState<P: State> {
@@ -80,6 +83,22 @@ impl<P: State> Simulation<'_, P> {
         if !self.env.is_scripted {
             self.trace_view(id, step_cause);
         }
+    }
+
+    /// Records a node's next timer, after effects that may have changed it.
+    #[cold]
+    #[inline(never)]
+    pub(super) fn trace_countdown(&mut self, id: NodeId) {
+        let Some(tracer) = &mut self.env.tracer else { return };
+        if self.nodes.len() > MAX_COUNTDOWN_NODES || tracer.countdowns.is_full() {
+            return;
+        }
+        let (node, now) = (&self.nodes[id.index()], self.env.now);
+        let timer = node.timers.earliest().map(|(timer, armed)| {
+            let remaining = armed.deadline.0.saturating_sub(node.clock(now).0);
+            (self.env.metadata.timers[timer.kind()], now.0.saturating_add(remaining))
+        });
+        tracer.countdowns.add(Countdown { node: id.0, at_ns: now.0, timer });
     }
 
     /// Traces the fields of a node's view that have changed since its previous step.

@@ -283,13 +283,15 @@ impl Workload {
     pub(crate) fn next_operation(&mut self, now: SimTime) -> NextOperation {
         let kind = self.kind();
         let key = self.compiled.keys.draw(self.keys.next_u64());
+        let key = self.hot_key(now).unwrap_or(key);
+        self.operation(kind, key)
+    }
+
+    /// Samples the remaining parameters of an operation.
+    #[inline(always)]
+    pub(crate) fn operation(&mut self, kind: usize, key: u64) -> NextOperation {
         let size = self.compiled.size.as_ref().map(|sampler| sampler.draw(self.sizes.next_u64()));
-        NextOperation {
-            kind,
-            key: self.hot_key(now).unwrap_or(key),
-            draw: self.params_rng.next_u64(),
-            size,
-        }
+        NextOperation { kind, key, draw: self.params_rng.next_u64(), size }
     }
 
     /// Samples the kind of the next operation from the weighted mix.

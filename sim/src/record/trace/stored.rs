@@ -7,7 +7,8 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{
-    Citation, Detail, NONE, NewRow, Part, RowKind, StatusStep, StoredChain, Trace, TraceRow, legacy,
+    Citation, Detail, NONE, Narration, NewRow, Part, RowKind, StatusStep, StoredChain, Trace,
+    TraceRow, legacy,
 };
 
 /// The JSON form of a trace. The oldest records have `rows`, and later ones have `columns`.
@@ -26,6 +27,8 @@ struct Stored {
     statuses: Vec<StatusStep>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     chain: Option<StoredChain>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    narration: Option<Narration>,
 }
 
 /// The rows of a trace, with one list per field. All lists except `numbers`, `streams`, `texts` and
@@ -185,14 +188,15 @@ impl Serialize for Trace {
         let (omitted, window) = (self.omitted, self.window.clone());
         let (citations, statuses) = (self.citations.clone(), self.statuses.clone());
         let chain = self.chain.clone();
-        Stored { rows: None, columns, omitted, window, citations, statuses, chain }
+        let narration = Some(self.narration.clone()).filter(|one| *one != Narration::default());
+        Stored { rows: None, columns, omitted, window, citations, statuses, chain, narration }
             .serialize(serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for Trace {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Trace, D::Error> {
-        let Stored { rows, columns, omitted, window, citations, statuses, chain } =
+        let Stored { rows, columns, omitted, window, citations, statuses, chain, narration } =
             Stored::deserialize(deserializer)?;
         let mut trace = match (rows, columns) {
             (Some(rows), None) => numbered(rows),
@@ -201,6 +205,7 @@ impl<'de> Deserialize<'de> for Trace {
         };
         (trace.omitted, trace.window) = (omitted, window);
         (trace.citations, trace.statuses, trace.chain) = (citations, statuses, chain);
+        trace.narration = narration.unwrap_or_default();
         Ok(trace)
     }
 }

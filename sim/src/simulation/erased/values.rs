@@ -131,6 +131,7 @@ pub(crate) trait DynMessage: Any + Debug {
     fn wire_size(&self) -> u32;
     fn identifier(&self) -> u64;
     fn add_to(&self, digest: &mut Digest);
+    fn describe(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result;
 }
 
 /// The content of a message's box. It is `None` while the box waits to be reused.
@@ -163,6 +164,10 @@ impl<M: Message> DynMessage for Slot<M> {
 
     fn add_to(&self, digest: &mut Digest) {
         self.message().digest(digest);
+    }
+
+    fn describe(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.message().fmt_message(f)
     }
 }
 
@@ -207,6 +212,10 @@ impl Message for AnyMessage {
 
     fn digest(&self, digest: &mut Digest) {
         self.body.add_to(digest);
+    }
+
+    fn fmt_message(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.body.describe(f)
     }
 }
 

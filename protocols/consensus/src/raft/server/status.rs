@@ -63,7 +63,14 @@ impl<M: Machine> Server<M> {
             RoleState::Follower { leader } => name(view, "leader", *leader),
             RoleState::PreCandidate { votes } => view.field("pre_votes", votes.len()),
             RoleState::Candidate { votes } => {
-                view.field("votes", votes.iter().collect::<SortedSet<_>>().len());
+                let count = votes.iter().collect::<SortedSet<_>>().len();
+                view.field("votes", count);
+                // Joint consensus needs two majorities, which one tally cannot show.
+                let configuration = self.membership.current();
+                if configuration.outgoing.is_none() {
+                    let voters = configuration.voters.len();
+                    view.tally("votes", count, voters / 2 + 1, voters);
+                }
             }
             RoleState::Leader(leader) => {
                 view.field("next_index", format_args!("{:?}", leader.next_index));

@@ -1,0 +1,56 @@
+//! A scenario's description and narrated steps, as they apply to one run. Not a stable API.
+
+use serde::{Deserialize, Serialize};
+
+/// The text that introduces and explains a run.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Narration {
+    /// The paragraphs of the scenario's leading comment.
+    pub description: Vec<String>,
+    /// The name and description of each enabled planted bug.
+    pub bugs: Vec<(String, String)>,
+    /// The narrated steps, in order.
+    pub steps: Vec<NarratedStep>,
+    /// The scenario's `[stage]` table.
+    pub stage: StageOptions,
+}
+
+/// A caption and the instant of the run that it describes.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct NarratedStep {
+    /// The caption.
+    pub say: String,
+    /// The simulated time. A step that did not occur has the time of the step before it.
+    pub at_ns: u64,
+    /// Why the step did not occur in this run, or `None` if it did.
+    pub missing: Option<String>,
+    /// The names of the nodes to highlight.
+    pub highlight: Vec<String>,
+    /// The message kinds to draw, if they were sent since the previous step. With `None`, the
+    /// messages in flight are drawn.
+    pub messages: Option<Vec<String>>,
+    /// A question to ask before the step is shown.
+    pub ask: Option<String>,
+    /// The possible answers.
+    pub choices: Vec<String>,
+    /// The correct answer, which is one of `choices`.
+    pub answer: Option<String>,
+}
+
+/// Restricts what the stage draws. `None` selects the default.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct StageOptions {
+    /// The names of the views, in order.
+    pub views: Option<Vec<String>>,
+    /// The names of the nodes.
+    pub nodes: Option<Vec<String>>,
+    /// The message kinds.
+    pub messages: Option<Vec<String>>,
+    /// The timer kinds.
+    pub timers: Option<Vec<String>>,
+    /// Additional view fields to show on the nodes.
+    pub fields: Vec<String>,
+}
