@@ -12,6 +12,8 @@ const OTHERS: &[&str] = &["exercises", "gallery", "results", "src", "target", "t
 const PROGRAMS: &str = "maelstrom";
 /// The folder of the Gossip Glomers challenges, which also need an external program.
 const CHALLENGES: &str = "glomers";
+/// The folder of the course's scenarios, whose narration fits one seed.
+const COURSE: &str = "course";
 /// The folder of the validation checks, which has one subfolder per topic.
 const CHECKS: &str = "validation";
 
@@ -19,7 +21,7 @@ fn main() -> io::Result<()> {
     let root = PathBuf::from(env::var_os("CARGO_MANIFEST_DIR").expect("Cargo sets this variable"));
     let out = PathBuf::from(env::var_os("OUT_DIR").expect("Cargo sets this variable"));
     let (mut all, mut bases, mut data) = (String::new(), String::new(), String::new());
-    let (mut programs, mut challenges) = (String::new(), String::new());
+    let (mut programs, mut challenges, mut course) = (String::new(), String::new(), String::new());
     for topic in
         topics(&root)?.iter().filter(|name| *name != CHECKS && !OTHERS.contains(&name.as_str()))
     {
@@ -29,6 +31,7 @@ fn main() -> io::Result<()> {
                 stem if stem.starts_with('_') => &mut bases,
                 _ if topic == PROGRAMS => &mut programs,
                 _ if topic == CHALLENGES => &mut challenges,
+                _ if topic == COURSE => &mut course,
                 _ => &mut all,
             };
             list.push_str(&bundled);
@@ -53,6 +56,9 @@ fn main() -> io::Result<()> {
          pub const PROGRAMS: &[Bundled] = &[\n{programs}];\n\
          /// The Gossip Glomers challenges, which also need an external program.\n\
          pub const CHALLENGES: &[Bundled] = &[\n{challenges}];\n\
+         /// The narrated scenarios of the course, which [`ALL`] omits. Not a stable API.\n\
+         #[doc(hidden)]\n\
+         pub const COURSE: &[Bundled] = &[\n{course}];\n\
          /// The base files for `extends`. Their names start with an underscore.\n\
          pub(crate) const BASES: &[Bundled] = &[\n{bases}];\n\
          /// The check files of `rehearsal validate`, sorted by name.\n\

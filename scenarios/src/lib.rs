@@ -21,6 +21,9 @@ mod arrivals_csv;
 mod conditional;
 #[doc(hidden)]
 pub mod control;
+#[cfg(feature = "full")]
+#[doc(hidden)]
+pub mod course;
 mod data_units;
 mod diagnose;
 mod durations;
@@ -39,6 +42,7 @@ mod language;
 pub mod library;
 mod load;
 mod matrix;
+mod narration;
 mod overrides;
 mod properties;
 mod read;

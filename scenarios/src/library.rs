@@ -23,6 +23,7 @@ include!(concat!(env!("OUT_DIR"), "/library.rs"));
 /// Finds a bundled scenario or base file by name.
 pub(crate) fn find(name: &str) -> Option<&'static Bundled> {
     ALL.iter()
+        .chain(COURSE)
         .chain(PROGRAMS)
         .chain(CHALLENGES)
         .chain(BASES)

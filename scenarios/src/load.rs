@@ -16,6 +16,7 @@ use crate::diagnose;
 use crate::files::{self, OpenedFile, Origin};
 use crate::language::TheoryTable;
 use crate::matrix::{self, Axis, Matrix, Point};
+use crate::narration::{self, Script};
 use crate::overrides;
 use crate::properties::{Expander, Redactor};
 use crate::read::LoadContext;
@@ -74,6 +75,8 @@ pub struct Loaded {
     pub swarm: Option<Arc<Swarm>>,
     /// The scenario merged with its base files, overrides and matrix point settings.
     pub(crate) whole: Arc<Value>,
+    /// The narrated steps, which `whole` omits.
+    pub(crate) script: Arc<Script>,
     /// The protocols whose tables `whole` may contain.
     pub(crate) catalog: Arc<[Entry]>,
     /// The cluster sizes of the generator that wrote the scenario, if one did.
@@ -437,6 +440,7 @@ impl MergedScenario {
         let swarm = resolved.as_ref().and_then(|(plan, entry)| {
             Swarm::read(&mut ctx, plan, entry, catalog, &self.fixed_keys)
         });
+        let script = resolved.as_ref().map(|(plan, entry)| narration::read(&mut ctx, plan, entry));
         if let Some((plan, entry)) = &resolved {
             arrivals_csv::warn_if_cut_off(&mut ctx, plan);
             // A swarm randomizes each setting independently, so its combinations are not worth a
@@ -462,10 +466,6 @@ impl MergedScenario {
             if let Some(point) = &point {
                 plan.title = format!("{} ({})", plan.title, point.label());
             }
-            let mut whole = tree.to_json();
-            for key in ["matrix", "extends", "theory"] {
-                whole.as_object_mut().expect("a scenario is a table").remove(key);
-            }
             number.iter().for_each(|number| fingerprint.word(u64::from(*number)));
             Loaded {
                 plan,
@@ -475,7 +475,8 @@ impl MergedScenario {
                 text: self.text.clone(),
                 fingerprint: fingerprint.to_string(),
                 swarm,
-                whole: Arc::new(whole),
+                whole: Arc::new(run_settings(&tree)),
+                script: Arc::new(script.unwrap_or_default()),
                 catalog: catalog.into(),
                 sizes: Sizes::read(&self.sources),
                 point,
@@ -484,6 +485,15 @@ impl MergedScenario {
         assert!(loaded.is_some() || has_errors, "loading failed without reporting an error");
         (loaded, findings)
     }
+}
+
+/// The tables of a merged scenario that determine its run.
+fn run_settings(tree: &Tree) -> Value {
+    let mut whole = tree.to_json();
+    for key in ["matrix", "extends", "theory"].into_iter().chain(narration::KEYS) {
+        whole.as_object_mut().expect("a scenario is a table").remove(key);
+    }
+    whole
 }
 
 /// Reads the formulas in `[theory]`, and checks that they use no variable except `x`.

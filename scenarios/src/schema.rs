@@ -13,10 +13,10 @@ use serde_json::{Map, Value, json};
 
 use crate::language::{
     BitRot, BurstPhase, BurstTable, ClockDrift, ClockShift, ClockTable, CrashLoop, DailyTable,
-    DiskSlow, DiskTable, ExpectTable, FAULT_KINDS, FaultTable, Fire, HotTable, LimitsTable,
-    LinkTable, NetworkTable, NodeTable, OnTable, OneWay, PatternTable, PlaceLinkTable, PointTable,
-    ProcessorTable, Profiles, RootTable, SECTIONS, Slow, SpikeTable, SupervisorTable, SwarmTable,
-    TheoryTable, TopologyTable, WorkloadTable,
+    DiskSlow, DiskTable, EventTable, ExpectTable, FAULT_KINDS, FaultTable, Fire, HotTable,
+    LimitsTable, LinkTable, NetworkTable, NodeTable, OnTable, OneWay, PatternTable, PlaceLinkTable,
+    PointTable, ProcessorTable, Profiles, RequestTable, RootTable, SECTIONS, Slow, SpikeTable,
+    StageTable, StepTable, SupervisorTable, SwarmTable, TheoryTable, TopologyTable, WorkloadTable,
 };
 use crate::matrix::MAX_POINTS;
 use crate::toml_text;
@@ -81,6 +81,9 @@ pub(crate) fn complete_schema(catalog: &[Entry]) -> Value {
         ("limits", object::<LimitsTable>(&mut generator)),
         ("node", nodes(&mut generator, catalog)),
         ("workload", workload(&mut generator, catalog)),
+        ("request", json!({ "type": "array", "items": object::<RequestTable>(&mut generator) })),
+        ("stage", object::<StageTable>(&mut generator)),
+        ("step", json!({ "type": "array", "items": object::<StepTable>(&mut generator) })),
         ("swarm", swarm(&mut generator)),
         ("exhaustive", object::<crate::exhaustive::ExhaustiveTable>(&mut generator)),
         ("fault", json!({ "type": "array", "items": fault(&mut generator) })),
@@ -92,6 +95,7 @@ pub(crate) fn complete_schema(catalog: &[Entry]) -> Value {
     // Every nested table type, such as that of `on = { ... }`, must be listed here to get its key
     // order.
     inner::<OnTable>(&mut definitions);
+    inner::<EventTable>(&mut definitions);
     inner::<OneWay>(&mut definitions);
     inner::<DiskSlow>(&mut definitions);
     inner::<BitRot>(&mut definitions);

@@ -17,7 +17,7 @@ use crate::witness::{EXCEPTION, WitnessFile};
 
 /// Top-level scenario keys that need no probe: they do not configure the simulation, or other tests
 /// cover them.
-const NOT_PROBED: [&str; 11] = [
+const NOT_PROBED: [&str; 14] = [
     "title",
     "protocol",
     "extends",
@@ -29,6 +29,9 @@ const NOT_PROBED: [&str; 11] = [
     "theory",
     "swarm",
     "exhaustive",
+    "request",
+    "stage",
+    "step",
 ];
 
 /// The engine's metrics that describe the protocol's behaviour. The others count faults.

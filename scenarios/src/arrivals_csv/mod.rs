@@ -58,6 +58,9 @@ pub(crate) fn inline(
 pub(crate) fn warn_if_cut_off(ctx: &mut LoadContext<'_>, plan: &Plan) {
     let Some(workload) = &plan.workload else { return };
     let Load::Recorded(times) = &workload.load else { return };
+    if times.is_empty() {
+        return; // The scenario has only `[[request]]` tables.
+    }
     let end = plan.duration;
     let late = times.iter().filter(|time| workload.start.after(**time).0 >= end.0).count();
     if late == times.len() || late > 0 && workload.stop.is_none_or(|stop| stop.0 > end.0) {

@@ -7,6 +7,7 @@ use crate::{library, suggest};
 fn scenarios() -> impl Iterator<Item = &'static str> {
     library::ALL
         .iter()
+        .chain(library::COURSE)
         .chain(library::PROGRAMS)
         .chain(library::CHALLENGES)
         .map(|bundled| bundled.name)

@@ -10,6 +10,7 @@ mod clock;
 mod disk;
 mod expect;
 mod fault;
+mod narration;
 mod network;
 mod node;
 mod node_faults;
@@ -30,6 +31,7 @@ pub(crate) use fault::{
     BitRot, ClogEnds, DiskSlow, ENDPOINT_KEYS, FATAL_KINDS, FAULT_KINDS, FaultTable, INSTANT_KINDS,
     OnTable, OneWay,
 };
+pub(crate) use narration::{EventTable, StageTable, StepTable, VIEWS};
 pub(crate) use network::{
     BurstTable, LinkTable, MAX_PLACES, NetworkTable, PlaceLinkTable, SharingName, TopologyTable,
 };
@@ -39,15 +41,15 @@ pub(crate) use processor::{MAX_CORES, ProcessorTable};
 pub(crate) use swarm::{Profiles, SwarmTable};
 pub(crate) use theory::TheoryTable;
 pub(crate) use workload::{
-    Arrivals, BurstPhase, DailyTable, HotTable, MAX_USERS, PatternTable, PointTable, SpikeTable,
-    WorkloadTable,
+    Arrivals, BurstPhase, DailyTable, HotTable, MAX_USERS, PatternTable, PointTable, RequestTable,
+    SpikeTable, WorkloadTable,
 };
 
 use crate::tree::{Path, Step};
 use crate::values::Names;
 
 /// The top-level tables and arrays of tables, excluding protocol tables.
-pub(crate) const SECTIONS: [&str; 16] = [
+pub(crate) const SECTIONS: [&str; 19] = [
     "cluster",
     "network",
     "topology",
@@ -58,12 +60,15 @@ pub(crate) const SECTIONS: [&str; 16] = [
     "limits",
     "node",
     "workload",
+    "request",
     "swarm",
     "exhaustive",
     "fault",
     "expect",
     "matrix",
     "theory",
+    "stage",
+    "step",
 ];
 
 /// Returns the table in which a misplaced key belongs, or an empty string for the top level.

@@ -164,3 +164,18 @@ pub(crate) struct HotTable {
 fn one() -> u64 {
     1
 }
+
+/// One operation at a fixed time, in addition to those of `[workload]`, which is then optional.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct RequestTable {
+    /// The time of the call.
+    pub(crate) at: Span,
+    /// The node that is called. Defaults to the first node that accepts operations.
+    pub(crate) client: Option<String>,
+    /// The operation type, as in `workload.mix`. Required if the protocol has several.
+    pub(crate) operation: Option<String>,
+    /// The number of the key.
+    #[schemars(extend("default" = 0))]
+    pub(crate) key: Option<u32>,
+}

@@ -10,6 +10,7 @@ mod network;
 mod node_params;
 mod nodes;
 mod pattern;
+mod requests;
 mod requirements;
 mod supervisor;
 mod timeline;
@@ -60,7 +61,7 @@ pub(crate) fn plan<'c>(
     let network = network::network(ctx, entry, cluster.as_ref(), &mut settings);
     let supervisor = supervisor::supervisor(ctx);
     let limits = supervisor::limits(ctx);
-    let workload = workload::workload(ctx, entry, cluster.as_ref(), duration);
+    let workload = workload::with_requests(ctx, entry, cluster.as_ref(), duration, &mut settings);
     let heal = top.as_ref().and_then(|top| heal(ctx, top.heal, duration));
     let env = entry.zip(cluster.as_ref());
     let env = env.map(|(entry, cluster)| faults::FaultEnv {
@@ -120,7 +121,7 @@ pub(crate) fn plan<'c>(
 
 /// Returns the path of each entry in an array of tables, such as `[[fault]]`. Reports an error if
 /// the value is not an array.
-fn items(ctx: &mut LoadContext<'_>, path: &Path) -> Option<Vec<Path>> {
+pub(crate) fn items(ctx: &mut LoadContext<'_>, path: &Path) -> Option<Vec<Path>> {
     let Some(tree) = ctx.tree.at(path) else { return Some(Vec::new()) };
     match tree.list() {
         Some(items) => Some((0..items.len()).map(|index| path.item(index)).collect()),

@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use rehearsal_core::sort::CompactSort;
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::distribution::{Distribution, KeyDistribution};
-use rehearsal_sim::plan::{HotKeys, Load, Workload};
+use rehearsal_sim::plan::{HotKeys, Load, Settings, Workload};
 use rehearsal_sim::time::{SimTime, Span};
 
 use super::checked_distribution;
 use super::cluster::Cluster;
-use super::{pattern, totals};
+use super::{pattern, requests, totals};
 use crate::diagnose;
 use crate::language::{Arrivals, HotTable, MAX_USERS, WorkloadTable};
 use crate::read::LoadContext;
@@ -19,8 +19,24 @@ use crate::values::{Names, Rate, Weight};
 
 const DEFAULT_KEYS: u64 = 100;
 
-/// Returns `Some(None)` if the scenario has no workload, and `None` if it is invalid.
-pub(super) fn workload(
+/// Resolves `[workload]` and `[[request]]`. Returns `Some(None)` if the scenario has neither, and
+/// `None` if the workload is invalid.
+pub(super) fn with_requests(
+    ctx: &mut LoadContext<'_>,
+    entry: Option<&Entry>,
+    cluster: Option<&Cluster>,
+    duration: Option<Span>,
+    settings: &mut Settings,
+) -> Option<Option<Workload>> {
+    let workload = workload(ctx, entry, cluster, duration);
+    if let (Some(entry), Some(cluster), Some(duration)) = (entry, cluster, duration) {
+        settings.requests = requests::requests(ctx, entry, cluster, duration);
+    }
+    let requested = entry.filter(|_| !settings.requests.is_empty());
+    Some(workload?.or(requested.map(requests::empty_workload)))
+}
+
+fn workload(
     ctx: &mut LoadContext<'_>,
     entry: Option<&Entry>,
     cluster: Option<&Cluster>,

@@ -1,0 +1,120 @@
+//! Narration: a scenario's description, its planted bugs, and its steps checked against a run.
+
+mod condition;
+mod read;
+mod search;
+
+use rehearsal_sim::record::{NarratedStep, Narration, Record, RowKind, StageOptions};
+
+use self::condition::Condition;
+pub(crate) use self::read::read;
+use crate::load::Loaded;
+
+/// The top-level keys that only narrate. Generated scenarios omit them.
+pub(crate) const KEYS: [&str; 2] = ["step", "stage"];
+/// Starts the lines of a leading comment that are meant for the tests of bundled scenarios.
+const TEST_DIRECTIVE: &str = "Fails with:";
+
+/// The `[[step]]` and `[stage]` tables of a scenario.
+#[derive(Debug, Default)]
+pub(crate) struct Script {
+    steps: Vec<Step>,
+    stage: StageOptions,
+    /// The tables as written.
+    tables: serde_json::Map<String, serde_json::Value>,
+}
+
+#[derive(Debug)]
+struct Step {
+    /// The step without its time.
+    shown: NarratedStep,
+    event: Option<Event>,
+    state: Vec<Condition>,
+    /// The earliest and latest time in nanoseconds, both inclusive.
+    window: (u64, u64),
+}
+
+#[derive(Debug)]
+struct Event {
+    kind: RowKind,
+    node: Option<String>,
+    peer: Option<String>,
+    words: String,
+}
+
+#[doc(hidden)]
+impl Loaded {
+    /// The scenario's description and planted bugs. Not a stable API.
+    pub fn introduction(&self) -> Narration {
+        let known = (self.entry.bugs)();
+        let bugs = self.plan.bugs.iter().filter_map(|index| known.get(*index));
+        Narration {
+            description: description(&self.text),
+            bugs: bugs.map(|bug| (bug.slug.to_owned(), bug.sentence.to_owned())).collect(),
+            ..Narration::default()
+        }
+    }
+
+    /// The `[stage]` and `[[step]]` tables, to append to [`Loaded::standalone_text`]. Not a stable
+    /// API.
+    pub fn narration_text(&self) -> String {
+        crate::toml_text::document(&self.script.tables)
+    }
+
+    /// Adds the narration to a run of this scenario, for its report. Returns a warning for each
+    /// step that did not occur, and for each stage field that no node has. Not a stable API.
+    pub fn narrate(&self, record: &mut Record) -> Vec<String> {
+        let mut narration = Narration { stage: self.script.stage.clone(), ..self.introduction() };
+        let mut warnings = Vec::new();
+        if !record.trace.is_empty() {
+            narration.steps = search::locate(&self.script.steps, record);
+            for (number, step) in (1..).zip(&narration.steps) {
+                let missing = step.missing.iter();
+                warnings.extend(missing.map(|why| format!("step {number} did not occur: {why}")));
+            }
+            let unknown = narration.stage.fields.iter().filter(|field| !has_field(record, field));
+            warnings.extend(unknown.map(|field| format!("stage.fields: no node has {field:?}")));
+        }
+        record.trace.set_narration(narration);
+        warnings
+    }
+}
+
+fn has_field(record: &Record, name: &str) -> bool {
+    record.trace.rows().any(|row| row.changes().any(|change| change.field == name))
+}
+
+/// The paragraphs of a file's leading comment. An indented line or a list item starts a paragraph.
+fn description(text: &str) -> Vec<String> {
+    let lines = text.trim_start_matches('\u{feff}').lines().map(str::trim_start);
+    // Lines such as `#:schema` are directives for tools.
+    let lines = lines.skip_while(|line| line.is_empty() || line.starts_with("#:"));
+    let mut paragraphs: Vec<String> = Vec::new();
+    let mut is_open = false;
+    for line in lines.map_while(|line| line.strip_prefix('#')) {
+        let words = line.trim_start_matches('#').trim();
+        if words.is_empty() || line.starts_with(':') || words.starts_with(TEST_DIRECTIVE) {
+            is_open = false;
+            continue;
+        }
+        match paragraphs.last_mut().filter(|_| is_open && !words.starts_with("- ")) {
+            Some(last) if !line.starts_with("   ") => last.extend([" ", words]),
+            _ => paragraphs.push(words.to_owned()),
+        }
+        is_open = true;
+    }
+    paragraphs
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_description_is_the_leading_comment() {
+        let text = "#:schema s.json\n\n# One\r\n# two.\n#\n# Watch:\n# - this\n#   too\n\
+                    # Fails with: --set x=1\ntitle = \"t\"\n# later\n";
+        assert_eq!(description(text), ["One two.", "Watch:", "- this", "too"]);
+        assert!(description("title = \"t\"\n# later\n").is_empty());
+    }
+}

@@ -1,0 +1,211 @@
+//! Finds the instant of each narrated step in a run. A step sees the state at the end of its
+//! instant.
+
+use std::collections::BTreeMap;
+
+use rehearsal_core::sort::CompactSort;
+use rehearsal_sim::record::{
+    CallOutcome, Detail, Health, NarratedStep, Record, Row, RowKind, readable,
+};
+use rehearsal_sim::time::SimTime;
+
+use super::condition::{Condition, has_words};
+use super::{Event, Step};
+
+/// The name under which `state` refers to the clients' operations.
+pub(super) const WORKLOAD: &str = "workload";
+/// The figures of [`WORKLOAD`]. The stage's `load` view shows the same ones.
+pub(super) const WORKLOAD_FIELDS: [&str; 5] = ["calls", "ok", "failed", "p50_ms", "p99_ms"];
+const WORKLOAD_WINDOW_NS: u64 = 1_000_000_000;
+
+/// A place in the run: a time, and the number of rows that earlier steps have used up.
+#[derive(Clone, Copy, Default)]
+struct Position {
+    at_ns: u64,
+    rows: usize,
+}
+
+/// The values of a field over time. `None` while the node does not have it.
+type Timeline = Vec<(u64, Option<String>)>;
+
+/// An index of the parts of a run that the steps refer to.
+struct Run<'a> {
+    record: &'a Record,
+    /// The timelines by node and field name.
+    fields: BTreeMap<(&'a str, &'a str), Timeline>,
+    calls: Vec<u64>,
+    /// The end time of each operation, and its latency if it succeeded.
+    replies: Vec<(u64, Option<u64>)>,
+}
+
+/// Returns each step with its time, or with the reason why it did not occur.
+pub(super) fn locate(steps: &[Step], record: &Record) -> Vec<NarratedStep> {
+    if steps.is_empty() {
+        return Vec::new();
+    }
+    let run = Run::index(record, steps);
+    let mut position = Position::default();
+    let locate = |step: &Step| {
+        let missing = run.find(step, position).map(|found| position = found).err();
+        NarratedStep { at_ns: position.at_ns, missing, ..step.shown.clone() }
+    };
+    steps.iter().map(locate).collect()
+}
+
+impl<'a> Run<'a> {
+    fn index(record: &'a Record, steps: &'a [Step]) -> Run<'a> {
+        let mut run = Run { record, fields: BTreeMap::new(), calls: vec![], replies: vec![] };
+        for condition in steps.iter().flat_map(|step| &step.state) {
+            run.fields.insert((&condition.node, &condition.field), Vec::new());
+        }
+        let mut pending = BTreeMap::new();
+        for row in record.trace.rows() {
+            let node = run.name(row.node).unwrap_or_default();
+            match row.detail() {
+                Detail::Call { id, .. } => {
+                    pending.insert(*id, row.at_ns);
+                    run.calls.push(row.at_ns);
+                }
+                Detail::Reply { id, outcome } => {
+                    let called = pending.remove(id).filter(|_| *outcome == CallOutcome::Ok);
+                    run.replies.push((row.at_ns, called.map(|called| row.at_ns - called)));
+                }
+                _ if row.kind == RowKind::Boot => {
+                    let own = run.fields.iter_mut().filter(|((of, _), _)| *of == node);
+                    own.for_each(|(_, timeline)| timeline.push((row.at_ns, None)));
+                }
+                _ => row.for_each_change(&mut |field, value| {
+                    if let Some(timeline) = run.fields.get_mut(&(node, field)) {
+                        timeline.push((row.at_ns, value.map(|text| readable(text).into_owned())));
+                    }
+                }),
+            }
+        }
+        run
+    }
+
+    fn name(&self, node: Option<u32>) -> Option<&'a str> {
+        Some(&self.record.nodes.get(node? as usize)?.name)
+    }
+
+    fn find(&self, step: &Step, previous: Position) -> Result<Position, String> {
+        let (record, (after, before)) = (self.record, step.window);
+        if record.trace.omitted > 0 {
+            return Err("the run is too long for a complete trace".to_owned());
+        }
+        let from = after.max(previous.at_ns);
+        if from > record.head.virtual_ns {
+            return Err(format!("the run ended at {}", SimTime(record.head.virtual_ns)));
+        }
+        if from > before {
+            return Err(format!("the previous step is later, at {}", SimTime(from)));
+        }
+        let mut first_mismatch = None;
+        let candidates = self.candidates(step.event.as_ref(), Position { at_ns: from, ..previous });
+        for found in candidates.filter(|found| (from..=before).contains(&found.at_ns)) {
+            let mut values = step.state.iter().map(|one| (one, self.value(one, found.at_ns)));
+            match values.find(|(one, value)| !value.as_ref().is_some_and(|text| one.holds(text))) {
+                None => return Ok(found),
+                Some(mismatch) => first_mismatch.get_or_insert((found.at_ns, mismatch)),
+            };
+        }
+        Err(match (first_mismatch, &step.event) {
+            (Some((at_ns, (Condition { node, field, text, .. }, value))), _) => {
+                let value = value.map_or("absent".to_owned(), |value| format!("{value:?}"));
+                format!("at {}, {node}.{field} is {value}, not {text:?}", SimTime(at_ns))
+            }
+            (None, event) => {
+                let event = event.as_ref().map(Event::describe).unwrap_or_default();
+                let until = SimTime(before.min(record.head.virtual_ns));
+                format!("no {event} between {} and {until}", SimTime(from))
+            }
+        })
+    }
+
+    /// The positions at which `event` occurs. Without an event, `start` and every later row.
+    fn candidates<'s>(
+        &'s self,
+        event: Option<&'s Event>,
+        start: Position,
+    ) -> Box<dyn Iterator<Item = Position> + 's> {
+        let at = move |at_ns| Position { at_ns, ..start };
+        let rows = (1..).zip(self.record.trace.rows()).skip(start.rows);
+        match event {
+            None => {
+                let times = rows.map(|(_, row)| row.at_ns);
+                Box::new(std::iter::once(start.at_ns).chain(times).map(at))
+            }
+            // A violation that a history checker finds has no row.
+            Some(event) if event.kind == RowKind::Violation => {
+                let all = self.record.head.timed_violations().into_iter();
+                let found = all.filter(|one| {
+                    has_words(&format!("{} {}", one.property, one.message), &event.words)
+                });
+                Box::new(found.map(move |one| at(one.at_ns)))
+            }
+            Some(event) => Box::new(
+                rows.filter(|(_, row)| self.matches(event, row))
+                    .map(|(rows, row)| Position { at_ns: row.at_ns, rows }),
+            ),
+        }
+    }
+
+    fn matches(&self, event: &Event, row: &Row<'_>) -> bool {
+        let is = |name: &Option<String>, node| name.is_none() || name.as_deref() == self.name(node);
+        row.kind == event.kind
+            && is(&event.node, row.node)
+            && is(&event.peer, row.peer)
+            && has_words(&format!("{} {}", row.message().0, row.display()), &event.words)
+    }
+
+    /// The value of a condition's field at the end of an instant.
+    fn value(&self, Condition { node, field, .. }: &Condition, at_ns: u64) -> Option<String> {
+        if node == WORKLOAD {
+            return self.workload_figure(field, at_ns);
+        }
+        if field == "process" {
+            let changes = &self.record.standings;
+            let earlier = &changes[..changes.partition_point(|change| change.at_ns <= at_ns)];
+            let own = earlier.iter().rfind(|change| self.name(Some(change.node)) == Some(node));
+            return Some(String::from(match own?.health {
+                Health::Up => "up",
+                Health::Down => "down",
+                Health::Paused => "paused",
+            }));
+        }
+        let timeline = self.fields.get(&(node.as_str(), field.as_str()))?;
+        timeline[..timeline.partition_point(|(time, _)| *time <= at_ns)].last()?.1.clone()
+    }
+
+    fn workload_figure(&self, figure: &str, at_ns: u64) -> Option<String> {
+        let is_old = |time: u64| time.saturating_add(WORKLOAD_WINDOW_NS) <= at_ns;
+        let calls = self.calls.partition_point(|time| *time <= at_ns)
+            - self.calls.partition_point(|time| is_old(*time));
+        let recent = &self.replies[self.replies.partition_point(|(time, _)| is_old(*time))..];
+        let recent = &recent[..recent.partition_point(|(time, _)| *time <= at_ns)];
+        let mut latencies: Vec<u64> = recent.iter().filter_map(|(_, latency)| *latency).collect();
+        let percent = match figure {
+            "calls" => return Some(calls.to_string()),
+            "ok" => return Some(latencies.len().to_string()),
+            "failed" => return Some((recent.len() - latencies.len()).to_string()),
+            "p50_ms" => 50,
+            _ => 99,
+        };
+        latencies.compact_sort_by_key(|latency| *latency);
+        let micros =
+            latencies.get((latencies.len() * percent).div_ceil(100).checked_sub(1)?)? / 1_000;
+        Some(format!("{}.{:03}", micros / 1_000, micros % 1_000))
+    }
+}
+
+impl Event {
+    fn describe(&self) -> String {
+        let mut text = self.kind.name().to_owned();
+        text.extend(self.node.iter().map(|node| format!(" on {node}")));
+        text.extend(self.peer.iter().map(|peer| format!(" with peer {peer}")));
+        if !self.words.is_empty() {
+            text += &format!(" that has {:?}", self.words);
+        }
+        text
+    }
+}
