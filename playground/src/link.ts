@@ -14,7 +14,7 @@ export async function encodeLink({ name, text, point }: Scenario, view?: View): 
   const bytes = new Uint8Array(await new Response(stream).arrayBuffer());
   const base64 = btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
   const packed = base64.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
-  const position = view ? `&t=${Math.round(view.now) / 1e9}&from=${Math.round(view.from)}&to=${Math.round(view.to)}&scale=${view.scale}${view.idle ? "&idle" : ""}` : "";
+  const position = view ? `&t=${Math.round(view.now) / 1e9}&from=${Math.round(view.from)}&to=${Math.round(view.to)}&scale=${view.scale}${view.idle ? "&idle" : ""}${view.staged ? "&stage" : ""}` : "";
   return `#scenario=${name}${point > 1 ? `&point=${point}` : ""}${position}&text=${packed}`;
 }
 
@@ -32,7 +32,7 @@ export async function decodeLink(hash: string, library: Bundled[]): Promise<{ sc
   return {
     // The name appears in a shell command and a file name, so only known names are kept.
     scenario: { name: bundled?.name ?? UNNAMED, text, point: Number(point) },
-    view: hasPosition ? { now: Math.round(time), from, to, scale, idle: fields.has("idle"), selected: -1, playing: false, full: false } : undefined,
+    view: hasPosition ? { now: Math.round(time), from, to, scale, idle: fields.has("idle"), selected: -1, playing: false, full: false, staged: fields.has("stage") } : undefined,
   };
 }
 

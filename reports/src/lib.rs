@@ -20,6 +20,8 @@
 pub mod agreement;
 mod chart;
 pub mod comparison;
+#[doc(hidden)]
+pub mod course;
 pub mod distribution;
 pub mod export;
 mod format;
@@ -35,7 +37,7 @@ mod replay;
 pub mod sweep;
 pub mod trace;
 
-pub use page::{Reproduce, is_page, report, report_with};
+pub use page::{Reproduce, is_page, report, report_with, with_introduction};
 pub use replay::{Replay, Side, side_by_side};
 
 // A former name, kept for compatibility.

@@ -3,6 +3,7 @@
 
 import type { Scene } from "./layout";
 import { isHidden } from "./layout";
+import { countdown as nextTimer } from "./countdowns";
 import { cutLinks } from "./cuts";
 import { graphPanel } from "./graph";
 import { logs } from "./logs";
@@ -103,9 +104,9 @@ function disc(trace: Trace, scene: Scene, spot: Spot, name: Name | undefined, se
 
 /** The timer that rings next, as an arc that grows shorter. */
 function countdown(trace: Trace, scene: Scene, { node, x, y, r }: Spot, isUp: boolean): string {
-  const timer = isUp && r > scene.font ? trace.nextTimer(node, scene.row, scene.now) : undefined;
+  const timer = isUp && r > scene.font ? nextTimer(trace, node, scene.row, scene.now) : undefined;
   if (!timer || timer.left <= 0) return "";
-  const rings = `${trace.text(timer.row)} at ${instant(trace.c.time[timer.row]!)}`;
+  const rings = `timer ${timer.name} is due at ${instant(timer.due)}`;
   return (
     `<circle class="countdown" cx="${px(x)}" cy="${px(y)}" r="${px(r + 5)}" pathLength="100" stroke-dasharray="${px(timer.left * 100)} 100" ` +
     `transform="rotate(-90 ${px(x)} ${px(y)})"><title>${escape(rings)}</title></circle>`

@@ -22,7 +22,8 @@ const VIEWS: Control[] = [
   { does: "out", key: "−", text: "−", about: "Zoom out" },
   { does: "in", key: "+", text: "+", about: "Zoom in" },
   { does: "filters", key: "M", text: "Messages", about: "Filter messages and nodes" },
-  { does: "full", key: "P", text: "Present", about: "Fill the window" },
+  { does: "full", key: "P", text: "Present", about: "Show the stage, which is designed for a projector" },
+  { does: "window", key: "Esc", text: "Exit", about: "Stop filling the window" },
 ];
 
 const SPACING: Record<Scale, [string, string]> = {
@@ -39,7 +40,7 @@ export function controls(trace: Trace): string {
   const jumps = landmarks(trace).map(({ name, action, key }) =>
     button({ does: action, key, text: name[0]!.toUpperCase() + name.slice(1), about: `Jump to the next ${name}` }),
   );
-  const violation: Control = { does: "violation", key: "V", text: "First violation", about: "Jump to the first violation and its causes" };
+  const violation: Control = { does: "violation", key: "V", text: trace.violations.length > 1 ? "Next violation" : "First violation", about: "Jump to a violation and its causes" };
   const broken = trace.violations.length > 0 || trace.facts.violations.some((of) => of.in_a_step);
   return (
     `<div class="group">${STEPS.map((of) => button(of)).join("")}</div>` +

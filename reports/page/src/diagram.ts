@@ -4,6 +4,7 @@ import { Fate, hasStory, type Lane, type Layout, type Scene } from "./layout";
 import { boxes } from "./boxes";
 import { wrongClocks } from "./clocks";
 import { reserve, type Bounds } from "./overlap";
+import { timestamps } from "./stage/declared";
 import { MOST_CAUSES, story, why } from "./story";
 import { Health, type Fault, type Standing, type Trace } from "./trace";
 import { Flag, Kind } from "./unpack";
@@ -31,6 +32,7 @@ export function diagram(trace: Trace, layout: Layout): string {
     boxes(trace, layout, taken),
     ...layout.lanes.map((lane) => clockTags(trace, layout, lane)),
     traffic(trace, layout),
+    stamps(trace, layout, taken),
     labels(trace, layout, taken),
     faultLabels,
     heads(trace, layout),
@@ -304,6 +306,18 @@ function contents(trace: Trace, copy: number, kind: string, room: number): strin
   const words = (all.startsWith(kind) ? all.slice(kind.length) : all).trim().split(" ").slice(0, 2);
   const text = [kind, ...words].join(" ").trim();
   return text.length > Math.min(room, 26) || /[{}[\]]/.test(text) ? kind : text;
+}
+
+/** The timestamp of each event, such as its vector clock, beside its lane. */
+function stamps(trace: Trace, layout: Layout, taken: Bounds[]): string {
+  const { from, to, font } = layout.scene;
+  const shown = timestamps(trace).filter(({ row }) => trace.c.time[row]! >= from && trace.c.time[row]! < to);
+  return shown.slice(0, 200).map(({ row, node, text }) => {
+    const [lane, y] = [layout.laneOf.get(node), layout.yOfRow(row)];
+    const label = text.replaceAll(" | ", ", ");
+    if (!lane || !reserve(taken, [lane.x + 8, y - font * 1.3, lane.x + 12 + width(label, font), y - font * 0.1])) return "";
+    return `<circle class="stamp" cx="${px(lane.x)}" cy="${px(y)}" r="4.5"/><text class="clock stamp" x="${px(lane.x + 9)}" y="${px(y - font * 0.4)}">${escape(label)}</text>`;
+  }).join("");
 }
 
 /** Names on the messages that are drawn for themselves, where there is room. */

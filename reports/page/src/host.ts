@@ -9,6 +9,8 @@ export interface View extends Pick<Scene, "from" | "to" | "now" | "scale" | "idl
   selected: number;
   playing: boolean;
   full: boolean;
+  /** Whether the stage is shown instead of the diagram. */
+  staged: boolean;
 }
 
 export interface Cursor {
@@ -27,6 +29,10 @@ export interface Host {
   /** The initial view. By default, the replay opens at the first violation or fault. */
   view: View | undefined;
   /** Called once, before the first frame. */
-  opened(trace: Trace, selectNode: (node: number) => void): void;
-  moved(cursor: Cursor): void;
+  opened?(trace: Trace, selectNode: (node: number) => void): void;
+  moved?(cursor: Cursor): void;
+  /** Whether a run without narration and without a view opens on the stage. */
+  prefersStage?: boolean;
+  /** Set if the run is part of a lesson: its first step, and how to go to another part. */
+  lesson?: { step: number; leave(by: 1 | -1): void };
 }

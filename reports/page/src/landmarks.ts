@@ -8,7 +8,7 @@ import { Kind, textOf } from "./unpack";
 export const LANDMARK = "landmark::";
 
 /** Keyboard shortcuts of the other controls. */
-const RESERVED_KEYS = "MPTV";
+const RESERVED_KEYS = "DMPTV";
 
 export interface Landmark {
   name: string;

@@ -79,7 +79,8 @@ export function opening(trace: Trace): { from: number; to: number; row: number }
   const violation = trace.violations[0];
   const fault = trace.faults.find((mark) => mark.time > 0);
   // What waits for ever has no step that broke it: a fault tells more than the end of the run.
-  if (violation && (trace.c.cause[violation.row]! >= 0 || !fault)) return broken(trace, violation);
+  const isAtEvent = ({ row, time: at }: Mark) => time[row] === at && [Kind.Violation, Kind.Reply].includes(trace.c.kind[row]!) && trace.c.cause[row]! >= 0;
+  if (violation && (isAtEvent(violation) || !fault)) return broken(trace, violation);
   if (!fault && trace.elections.length === 0 && trace.operations.length > 0) return slowest(trace);
   const begins = fault?.time ?? 0;
   const limit = begins + Math.min(end / 4, 5e9);
@@ -135,11 +136,13 @@ export interface Position {
   to: number;
   scale: Scale;
   full: boolean;
+  /** Whether the stage is shown instead of the diagram. */
+  staged?: boolean;
 }
 
 export function address(position: Position): string {
-  const { run, row, from, to, scale, full } = position;
-  return `#run=${run}&row=${row}&from=${Math.round(from)}&to=${Math.round(to)}${scale === SCALES[0] ? "" : `&scale=${scale}`}${full ? "&full" : ""}`;
+  const { run, row, from, to, scale, full, staged } = position;
+  return `#run=${run}&row=${row}&from=${Math.round(from)}&to=${Math.round(to)}${scale === SCALES[0] ? "" : `&scale=${scale}`}${full ? "&full" : ""}${staged ? "&stage" : ""}`;
 }
 
 /** Reads an address; nothing where it does not tell of a position. `t` is a time in seconds. */
@@ -160,5 +163,6 @@ export function readAddress(hash: string): Partial<Position> & { time?: number }
   const scale = SCALES.find((of) => of === said.get("scale"));
   if (scale) found.scale = scale;
   if (said.has("full")) found.full = true;
+  if (said.has("stage")) found.staged = true;
   return found;
 }

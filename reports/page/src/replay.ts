@@ -11,6 +11,7 @@ import { address, broken, endOfStep, jump, opening, readAddress, step } from "./
 import { brush, overview } from "./overview";
 import { position } from "./overlay";
 import { edges, ring } from "./shapes";
+import { Stage } from "./stage/stage";
 import { summary } from "./summary";
 import { Trace, type Facts, type Mark } from "./trace";
 import { escape, span } from "./words";
@@ -28,12 +29,17 @@ async function inflate(base64: string): Promise<Uint8Array> {
   return new Uint8Array(await new Response(stream).arrayBuffer());
 }
 
+/** Decodes the run that an element contains. */
+export async function readTrace(run: ParentNode): Promise<Trace> {
+  const text = (name: string) => run.querySelector(`.${name}`)?.textContent ?? "";
+  return new Trace(JSON.parse(text("run-facts")) as Facts, await inflate(text("run-trace")));
+}
+
 /** Makes every run of the section move: one, or two that are compared. */
 export async function start(section: HTMLElement, host?: Host): Promise<void> {
   const replays: Replay[] = [];
   for (const run of section.querySelectorAll<HTMLElement>(".run")) {
-    const text = (name: string) => run.querySelector(`.${name}`)?.textContent ?? "";
-    const trace = new Trace(JSON.parse(text("run-facts")) as Facts, await inflate(text("run-trace")));
+    const trace = await readTrace(run);
     replays.push(new Replay(section, run, trace, replays.length === 0, host));
   }
   const [first, second] = replays;
@@ -56,6 +62,8 @@ class Replay {
   private readonly part: (name: string) => HTMLElement;
   private strip = "";
   private told = "";
+  /** Created when it is first shown. */
+  private stage: Stage | undefined;
   /** The run that this one is compared with; it follows. */
   beside: Replay | undefined;
 
@@ -80,7 +88,7 @@ class Replay {
     body.innerHTML =
       (kept ? `<p class="note part">The trace was truncated. It contains ${escape(kept)}.</p>` : "") +
       `<p class="note other" hidden></p><p class="title">${escape(trace.facts.title)}</p><div class="controls">${controls(trace)}</div>` +
-      `<div class="filters" hidden></div><svg class="overview"></svg>` +
+      `<div class="theatre"></div><div class="filters" hidden></div><svg class="overview"></svg>` +
       `<div class="stage"><div class="diagram"></div><aside><div class="summary"></div><div class="picture"></div><div class="told" aria-live="polite"></div><div class="state"></div></aside></div>` +
       (isFirst ? `<p class="help">${escape(help(trace))}</p>` : "");
     // Some shapes need room.
@@ -92,8 +100,12 @@ class Replay {
 
   /** Draws for the first time, where the address says. */
   open(): void {
+    const isNarrated = !this.beside && (this.trace.facts.steps?.length ?? 0) > 0;
     if (this.host) this.attach(this.host);
     else if (this.isFirst) this.read();
+    // A veiled scene has a position from the URL or the host.
+    if (isNarrated && !this.scene.veiled) this.showStage(this.host?.lesson?.step ?? 0);
+    else if (this.host?.prefersStage && !this.scene.veiled) this.showStage();
     this.listen();
     this.showPressed();
     this.draw();
@@ -102,7 +114,7 @@ class Replay {
   private attach(host: Host): void {
     const { scene, trace } = this;
     host.signal.addEventListener("abort", () => this.stop());
-    host.opened(trace, (node) => {
+    host.opened?.(trace, (node) => {
       this.selected = node;
       this.drawSide();
     });
@@ -114,13 +126,45 @@ class Replay {
     Object.assign(scene, { from, to, now, scale, idle, veiled: true, row: trace.rowUpTo(now) });
     this.selected = view.selected < trace.facts.nodes.length ? view.selected : -1;
     this.keepInside();
+    if (view.staged) this.showStage();
     if (view.playing) this.play();
+  }
+
+  private get isStaged(): boolean {
+    return this.section.classList.contains("staged") && this.stage !== undefined;
+  }
+
+  /** Replaces the diagram with the stage, at a narrated step or else at the cursor. */
+  private showStage(narrated?: number): void {
+    const { scene, trace } = this;
+    const { now, row } = scene;
+    this.stop();
+    this.section.classList.add("staged");
+    this.stage ??= new Stage(this.part("theatre"), trace, {
+      moved: (moment) => {
+        Object.assign(scene, { now: moment.now, row: moment.row, veiled: true });
+        this.keepInside();
+        this.notify();
+      },
+      neighbour: (by) => step(trace, scene, by),
+      leave: this.host?.lesson?.leave,
+    });
+    if (narrated === undefined) this.stage.seek({ now, row, highlight: new Set() });
+    else this.stage.open(narrated);
+  }
+
+  /** Switches between the stage and the diagram, and keeps the keyboard focus in the replay. */
+  private switchTo(isStage: boolean): void {
+    this.stop();
+    if (isStage) this.showStage();
+    else this.section.classList.remove("staged");
+    this.part("theatre").parentElement!.focus({ preventScroll: true });
   }
 
   private notify(): void {
     const { from, to, now, scale, idle, row } = this.scene;
-    const view = { from, to, now, scale, idle, selected: this.selected, playing: this.playing !== 0, full: this.section.classList.contains("full") };
-    this.host?.moved({ view, row, node: this.shownNode(), focus: this.focus });
+    const view = { from, to, now, scale, idle, selected: this.selected, playing: this.playing !== 0 || (this.stage?.isPlaying ?? false), full: this.section.classList.contains("full"), staged: this.isStaged };
+    this.host?.moved?.({ view, row, node: this.shownNode(), focus: this.focus });
   }
 
   /** The selected node, or else the one that took the step at the cursor. */
@@ -151,6 +195,8 @@ class Replay {
     if (said.full) this.present(true);
     if (said.row !== undefined) this.goTo(Math.min(said.row, trace.c.rows - 1));
     else if (said.time !== undefined) this.goTo(trace.rowUpTo(said.time));
+    if (said.staged && !this.section.classList.contains("two")) this.showStage();
+    else this.section.classList.remove("staged");
     if (said.row !== undefined || said.time !== undefined || said.full) this.section.scrollIntoView();
   }
 
@@ -177,6 +223,7 @@ class Replay {
   }
 
   private paint(): void {
+    if (this.isStaged) return this.stage!.resize();
     const { scene, trace } = this;
     const full = this.section.classList.contains("full");
     const stage = this.part("diagram");
@@ -199,6 +246,7 @@ class Replay {
   }
 
   private drawSide(): void {
+    if (this.isStaged) return this.notify();
     const { scene, trace } = this;
     const picture = this.part("picture");
     const node = this.shownNode();
@@ -248,7 +296,7 @@ class Replay {
     const { row, from, to, scale } = scene;
     const full = this.section.classList.contains("full");
     try {
-      history.replaceState(null, "", address({ run: trace.facts.digest, row, from, to, scale, full }));
+      history.replaceState(null, "", address({ run: trace.facts.digest, row, from, to, scale, full, staged: this.isStaged }));
     } catch {
       // Some browsers count how often it changes; the next time it is written again.
     }
@@ -283,6 +331,7 @@ class Replay {
     else if (row) this.moveTo(endOfStep(this.trace, Number(row)), Number(row));
     else if (message) {
       this.focus = Number(message);
+      this.notify();
       this.draw();
     } else if (node && !(target instanceof HTMLInputElement) && !target.closest("label")) {
       this.selected = this.selected === Number(node) && !this.host ? -1 : Number(node);
@@ -332,7 +381,15 @@ class Replay {
         this.part("filters").hidden = !this.part("filters").hidden;
         break;
       case "full":
-        this.present(!this.section.classList.contains("full"));
+        // A lesson fills the window already, and the stage cannot show two runs.
+        if (!this.host?.lesson) this.present(!this.beside || !this.section.classList.contains("full"));
+        if (!this.beside) this.switchTo(true);
+        break;
+      case "window":
+        if (!this.host?.lesson) this.present(!this.section.classList.contains("full"));
+        break;
+      case "diagram":
+        this.switchTo(false);
         break;
     }
     this.showPressed();
@@ -343,7 +400,7 @@ class Replay {
   /** Jumps to what was broken first, with the window that explains it. */
   private firstViolation(): void {
     const { trace, scene } = this;
-    const [first] = trace.violations;
+    const first = trace.violations.length > 1 ? jump(trace.violations, scene.now, scene.row, 1) : trace.violations[0];
     const told = trace.facts.violations.find((of) => of.in_a_step);
     if (first) {
       const { from, to, row } = broken(trace, first);
@@ -356,9 +413,10 @@ class Replay {
     const pressed: Record<string, boolean> = {
       ...Object.fromEntries(SCALES.map((scale) => [scale, scale === this.scene.scale])),
       filters: !this.part("filters").hidden,
-      full: this.section.classList.contains("full"),
       play: this.playing !== 0,
     };
+    const [play, label] = [this.part("controls").querySelector("[data-does=play]")!, this.playing ? "❚❚ Pause" : "▶ Play"];
+    if (play.textContent !== label) play.textContent = label;
     for (const [does, on] of Object.entries(pressed)) {
       this.section.querySelector(`[data-does=${does}]`)?.setAttribute("aria-pressed", String(on));
     }
@@ -392,6 +450,7 @@ class Replay {
   }
 
   private stop(): void {
+    this.stage?.stop();
     if (this.playing) cancelAnimationFrame(this.playing);
     if (this.playing) clearTimeout(this.playing);
     this.playing = 0;
@@ -400,6 +459,7 @@ class Replay {
   }
 
   private play(): void {
+    if (this.isStaged) return this.stage!.act("play");
     const { scene, trace } = this;
     const still = matchMedia("(prefers-reduced-motion: reduce)").matches;
     if (scene.row >= trace.c.rows - 1) this.goTo(0);
@@ -517,14 +577,20 @@ class Replay {
     const full = this.section.classList.contains("full");
     if (event.ctrlKey || event.metaKey || event.altKey || target.matches("input, textarea, select")) return;
     // Outside of the replay, keys scroll the page.
-    if (!full && !this.section.contains(target)) return;
-    if (event.key === " " && target.matches("button")) return;
+    if (!full && !this.host?.lesson && !this.section.contains(target)) return;
+    if (event.key === " " && target.matches("button, [role=button]")) return;
+    if (this.isStaged) {
+      const action = { d: "diagram", p: "window", escape: full ? "window" : "" }[event.key.toLowerCase()];
+      if (action) this.does(action, 1);
+      if (action || this.stage!.key(event.key)) event.preventDefault();
+      return;
+    }
     const keys: Record<string, string> = {
       ArrowRight: "step", ArrowLeft: "back", ArrowDown: "step", ArrowUp: "back", " ": "play",
       ...Object.fromEntries(landmarks(this.trace).map(({ key, action }) => [key.toLowerCase(), action])), v: "violation",
       "+": "in", "=": "in", "-": "out", t: "scale", m: "filters", p: "full",
     };
-    const does = full && event.key === "Escape" ? "full" : keys[event.key] ?? keys[event.key.toLowerCase()];
+    const does = full && event.key === "Escape" ? "window" : keys[event.key] ?? keys[event.key.toLowerCase()];
     if (!does) return;
     event.preventDefault();
     this.does(does, event.shiftKey ? -1 : 1);

@@ -2,6 +2,7 @@
 
 import { LANDMARK } from "./landmarks";
 import type { Scene } from "./layout";
+import { STAGE } from "./stage/declared";
 import { Health, type Field, type Trace } from "./trace";
 import { escape } from "./words";
 
@@ -10,7 +11,7 @@ interface Cell extends Field {
   isDown: boolean;
 }
 
-/** Whether a field belongs to a summary table or a landmark, and not to the node's state table. */
+/** Whether a field belongs to a summary table, a landmark or the stage, and not to the node's state table. */
 export function isDeclared(name: string): boolean {
   return name.includes("::");
 }
@@ -22,7 +23,7 @@ export function summary(trace: Trace, scene: Scene): string {
     if (scene.hiddenNodes.has(node)) continue;
     const isDown = trace.standing(node, scene)?.health === Health.Down;
     for (const field of trace.fields(node, scene.row)) {
-      if (!isDeclared(field.name) || field.name.startsWith(LANDMARK)) continue;
+      if (!isDeclared(field.name) || field.name.startsWith(LANDMARK) || field.name.startsWith(STAGE)) continue;
       const [title, name] = field.name.split("::");
       tables.set(title, [...(tables.get(title) ?? []), { ...field, name, node, isDown }]);
     }

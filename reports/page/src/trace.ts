@@ -2,6 +2,8 @@
 
 import { Columns, Flag, Kind, textOf, unpack } from "./unpack";
 import { epochName } from "./labels";
+import type { StageOptions } from "./stage/run";
+import type { NarratedStep } from "./stage/steps";
 import { namePrefix } from "./words";
 
 /** What the record tells beside the trace; `reports/src/replay/mod.rs` writes it. */
@@ -21,6 +23,10 @@ export interface Facts {
   window: string;
   /** The row to begin with, where it is not left to the page. */
   opens: number | null;
+  /** Time, property, message, and whether the scenario expects it. */
+  timed_violations?: [number, string, string, boolean][];
+  steps?: NarratedStep[];
+  stage?: StageOptions;
 }
 
 /** How a rank is drawn, by what it means. */
@@ -175,6 +181,7 @@ export class Trace {
           break;
       }
     }
+    this.addViolationsWithoutRows();
     let longest = 0;
     for (let copy = 0; copy < c.copies; copy++) {
       this.ofKind[c.message[copy]!]!++;
@@ -196,6 +203,20 @@ export class Trace {
       }
     }
     this.elections.sort((a, b) => a.time - b.time);
+  }
+
+  /** A history checker runs after the simulation, so its violations are marked at the reply that it rejects. */
+  private addViolationsWithoutRows(): void {
+    const { unit, kind, time, rows } = this.c;
+    for (const [at, property, message] of rows > 0 ? (this.facts.timed_violations ?? []) : []) {
+      const instant = Math.floor(at / unit) * unit;
+      if (this.violations.some((mark) => mark.time === instant)) continue;
+      const last = this.rowUpTo(instant);
+      let row = last;
+      while (time[row] === instant && kind[row] !== Kind.Reply) row--;
+      this.violations.push({ row: time[row] === instant ? row : last, time: instant, text: `${property} is violated: ${message}` });
+    }
+    this.violations.sort((a, b) => a.time - b.time);
   }
 
   private mark(row: number): Mark {

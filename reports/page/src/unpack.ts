@@ -1,5 +1,7 @@
 // Reads the trace that `reports/src/replay/columns.rs` writes.
 
+import { decodeCountdowns, type Countdown } from "./countdowns";
+
 /** Bytes that are read from the front. */
 class Reader {
   at = 0;
@@ -109,6 +111,8 @@ export interface Columns {
   /** The call ID of each call and reply, by row. */
   calls: Map<number, number>;
   clocks: ClockChange[];
+  /** The timers of each node. Empty if they were not recorded. */
+  countdowns: Countdown[][];
 
   copies: number;
   sender: Int32Array;
@@ -228,6 +232,7 @@ export function unpack(bytes: Uint8Array): Columns {
     flags: new Uint16Array(rows),
     calls: new Map(),
     clocks: JSON.parse(from.text()) as ClockChange[],
+    countdowns: from.at < bytes.length ? decodeCountdowns(from.text().split("\n"), [part(), part(), part(), part()], unit) : [],
     copies: 0,
     sender: empty(),
     receiver: empty(),

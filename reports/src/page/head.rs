@@ -32,6 +32,7 @@ pub(crate) fn verdict(record: &Record) -> Markup {
     html! {
         header {
             (headline.draw())
+            (super::introduction::draw(record.trace.narration()))
             @if let Some(why) = &head.legally_stuck {
                 p class="note stuck" { strong { "Stalled: " } (why) }
             }

@@ -2,6 +2,7 @@
 
 mod checks;
 mod head;
+mod introduction;
 pub(crate) mod outcomes;
 pub(crate) mod parts;
 mod tables;
@@ -11,12 +12,16 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 use rehearsal_sim::record::Record;
 use serde::{Deserialize, Serialize};
 
+pub use self::introduction::with_introduction;
 use crate::format;
 use crate::plot::{self, Position};
 use crate::replay::{self, Replay};
 
 /// The style sheet of all pages, for light and dark mode.
 const STYLE: &str = include_str!("style.css");
+
+/// A report with at most this many operations starts with its replay.
+const FEW_OPERATIONS: u64 = 10;
 
 /// The commands that reproduce a run. They are not in the record, because they depend on where the
 /// scenario was loaded from.
@@ -41,13 +46,17 @@ pub fn report(record: &Record, reproduce: &Reproduce) -> String {
 pub fn report_with(record: &Record, reproduce: &Reproduce, replay: &Replay) -> String {
     let head = &record.head;
     let title = format!("{} · {} · seed {}", head.title, head.scenario, head.seed);
+    // Narration explains a run, and plots say little about one with few operations.
+    let is_replay_first = !record.trace.narration().steps.is_empty()
+        || (1..=FEW_OPERATIONS).contains(&head.operations.called);
     let body = html! {
         main {
             (head::verdict(record))
+            @if is_replay_first { (replay::section(record, replay)) }
             (violation::draw(record, reproduce))
             (head::key_figures(head))
             (plot::sections(record, Position::BeforeReplay))
-            (replay::section(record, replay))
+            @if !is_replay_first { (replay::section(record, replay)) }
             (plot::sections(record, Position::AfterReplay))
             (checks::expectations(record))
             (checks::properties(record))

@@ -25,7 +25,9 @@ fn unit_ns(record: &Record) -> u64 {
 pub(super) fn pack(record: &Record) -> String {
     let mut columns = Columns::new(record);
     record.trace.rows().for_each(|row| columns.add(&row));
-    BASE64_STANDARD.encode(deflate(&columns.write()))
+    let mut bytes = columns.write();
+    super::countdowns::write(&mut bytes, record.trace.countdowns(), columns.unit_ns);
+    BASE64_STANDARD.encode(deflate(&bytes))
 }
 
 /// A message, or a duplicate of one, that is in flight.

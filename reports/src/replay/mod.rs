@@ -6,6 +6,7 @@
 
 mod bytes;
 mod columns;
+mod countdowns;
 mod details;
 mod faults;
 mod interner;
@@ -15,7 +16,7 @@ mod upgrade;
 
 use maud::{Markup, PreEscaped, html};
 pub use pair::{Side, side_by_side};
-use rehearsal_sim::record::{Health, Record, ViolationKind};
+use rehearsal_sim::record::{Health, NarratedStep, Record, StageOptions, ViolationKind};
 use serde::{Deserialize, Serialize};
 
 use self::faults::Fault;
@@ -24,7 +25,8 @@ use crate::plot::node_status::RoleStyles;
 /// The replay script, which esbuild bundles from `reports/page/src/`.
 const SCRIPT: &str = include_str!("../../page/replay.js");
 /// The replay's style sheet.
-pub(crate) const STYLE: &str = include_str!("../../page/replay.css");
+pub(crate) const STYLE: &str =
+    concat!(include_str!("../../page/replay.css"), include_str!("../../page/stage.css"));
 
 /// A run's complete trace, encoded for its report. It takes 15 to 20 bytes per message, including
 /// the related events.
@@ -93,6 +95,10 @@ struct Metadata<'a> {
     window: &'a str,
     /// The position of the row at which the replay opens. If it is `None`, the script chooses one.
     opens: Option<usize>,
+    /// The violations that have a time, expected or not, as (time, property, message, expected).
+    timed_violations: Vec<(u64, &'a str, &'a str, bool)>,
+    steps: &'a [NarratedStep],
+    stage: &'a StageOptions,
 }
 
 /// A node role and the CSS class of its lane, which matches the node status plot.
@@ -164,6 +170,11 @@ impl Metadata<'_> {
             expected_violations: head.expected_violations().collect(),
             window: &record.trace.window,
             opens,
+            timed_violations: (head.timed_violations().iter())
+                .map(|one| (one.at_ns, one.property, one.message, one.is_expected))
+                .collect(),
+            steps: &record.trace.narration().steps,
+            stage: &record.trace.narration().stage,
         }
     }
 
@@ -193,7 +204,7 @@ pub(crate) fn section(record: &Record, replay: &Replay) -> Markup {
 }
 
 /// Embeds a run's metadata and trace for the script. `opens` is the position of the initial row.
-fn run(record: &Record, replay: &Replay, opens: Option<usize>) -> Markup {
+pub(crate) fn run(record: &Record, replay: &Replay, opens: Option<usize>) -> Markup {
     let facts = Metadata::of(record, opens).json();
     html! {
         div class="run" {

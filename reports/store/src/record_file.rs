@@ -133,7 +133,8 @@ impl RecordError {
 
 /// Encodes a record file. The output is deterministic.
 pub(crate) fn encode(record: &Record, reproduce: &Reproduce, replay: &Replay) -> Vec<u8> {
-    let (trace, rows_kept) = window(record);
+    let (mut trace, rows_kept) = window(record);
+    trace.set_narration(record.trace.narration().clone());
     let rows_left_out = (record.trace.len() - trace.len()) as u64;
     // All fields are listed, so that adding one forces a decision on whether to store it.
     let record = Record {

@@ -1,0 +1,45 @@
+// Reads the fields that `sim/src/view/stage.rs` writes.
+
+import type { Field, Trace } from "../trace";
+import { textOf } from "../unpack";
+
+export const STAGE = "stage::";
+
+export interface Tally {
+  name: string;
+  count: number;
+  needed: number;
+  total: number;
+}
+
+export interface Timestamp {
+  row: number;
+  node: number;
+  text: string;
+}
+
+export function items(fields: Field[], name: "values" | "tasks"): string[] {
+  return fields.find((field) => field.name === STAGE + name)?.value.split(" | ") ?? [];
+}
+
+export function tally(fields: Field[]): Tally | undefined {
+  const found = /^(.*) (\d+)\/(\d+)\/(\d+)$/.exec(fields.find(({ name }) => name === `${STAGE}tally`)?.value ?? "");
+  return found ? { name: found[1], count: Number(found[2]), needed: Number(found[3]), total: Number(found[4]) } : undefined;
+}
+
+const cache = new WeakMap<Trace, Timestamp[]>();
+
+/** Every event that has a timestamp, in order. */
+export function timestamps(trace: Trace): Timestamp[] {
+  const { c } = trace;
+  let found = cache.get(trace);
+  if (found) return found;
+  cache.set(trace, (found = []));
+  const field = c.fields.indexOf(`${STAGE}timestamp`);
+  for (let change = 0; change < c.changes; change++) {
+    if (c.changeField[change] !== field || c.changePattern[change] < 0) continue;
+    const row = c.changeRow[change];
+    found.push({ row, node: c.node[row], text: textOf(c, c.changePattern[change], c.changeFrom[change]) });
+  }
+  return found;
+}
