@@ -257,7 +257,7 @@ fn items(catalog: &[Entry], what: ListKind, filter: &[String]) -> Vec<Item> {
 }
 
 fn bundled() -> impl Iterator<Item = &'static Bundled> {
-    library::ALL.iter().chain(library::PROGRAMS).chain(library::CHALLENGES)
+    library::ALL.iter().chain(library::COURSE).chain(library::PROGRAMS).chain(library::CHALLENGES)
 }
 
 fn is_runnable(scenario: &Bundled, catalog: &[Entry]) -> bool {

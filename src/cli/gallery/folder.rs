@@ -6,7 +6,6 @@ use std::ffi::OsString;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::work::Page;
 use crate::cli::overwrite::Kind;
 use crate::cli::results::{display_path, put_file, write_file};
 use crate::cli::{Failure, console, interrupt, print};
@@ -20,7 +19,7 @@ pub(super) struct Folder(PathBuf);
 impl Folder {
     /// Creates the folder if needed, and checks that every page can be written there. Reports on
     /// stderr how many pages will be replaced.
-    pub(super) fn open(path: &Path, pages: &[Page]) -> Result<Folder, Failure> {
+    pub(super) fn open(path: &Path, pages: &[&str]) -> Result<Folder, Failure> {
         let help = "choose another folder with --out DIR";
         interrupt::with_write_lock(|| fs::create_dir_all(path)).map_err(|error| {
             let why = match error.kind() {
@@ -31,12 +30,7 @@ impl Folder {
             };
             Failure::new(format!("cannot create the folder {}: {why}", display_path(path)), help)
         })?;
-        let files: BTreeSet<OsString> = pages
-            .iter()
-            .map(|page| page.file.as_str())
-            .chain([INDEX])
-            .map(OsString::from)
-            .collect();
+        let files: BTreeSet<OsString> = pages.iter().chain(&[INDEX]).map(OsString::from).collect();
         let mut replaced = 0;
         for file in &files {
             let file = path.join(file);

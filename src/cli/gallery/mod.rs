@@ -1,21 +1,24 @@
 //! `rehearsal gallery`: runs demonstration scenarios and writes them as a static website.
 
+mod course;
 mod folder;
 mod render;
 mod work;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use rehearsal_experiments::runner;
 use rehearsal_reports::gallery::DemoOutcome;
+use rehearsal_scenarios::course::Course;
 use rehearsal_scenarios::gallery::{BUILT_IN, Demo, Gallery};
 use rehearsal_scenarios::nearest;
 use rehearsal_scenarios::text::{MAX_SOURCE_BYTES, read_file};
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::RunOptions;
 
-use self::folder::Folder;
+use self::course::CourseBuild;
+use self::folder::{Folder, INDEX};
 use self::work::{GalleryBuild, Page, Runs};
 use super::{Exit, Failure, console, interrupt, print, results};
 
@@ -23,7 +26,8 @@ use super::{Exit, Failure, console, interrupt, print, results};
 #[derive(clap::Args, Debug)]
 #[command(after_help = "\
 Examples:
-  rehearsal gallery --out gallery              every demo
+  rehearsal gallery --out gallery              every demo, and the course
+  rehearsal gallery --out course --course      only the course's narrated lessons
   rehearsal gallery --out gallery R4 paxos     one demo and one topic
 
 Open index.html in the folder, or copy the folder to any web server. `list demos` lists the demos.")]
@@ -34,7 +38,13 @@ pub(crate) struct Args {
     /// Output folder; existing gallery pages are replaced, and other files are kept
     #[arg(long, value_name = "DIR", value_hint = clap::ValueHint::DirPath)]
     out: PathBuf,
-    /// Gallery file to use instead of the built-in one; see docs/guides/gallery.md
+    /// Write only the course of narrated lessons; see docs/guides/narration.md
+    #[arg(long, conflicts_with_all = ["demos", "jobs"])]
+    course: bool,
+    /// Link the course to the playground, which the site's build puts in the same folder
+    #[arg(long, hide = true, requires = "course")]
+    site: bool,
+    /// Gallery or course file to use instead of the built-in one; see docs/guides/gallery.md
     #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
     from: Option<PathBuf>,
     /// Number of threads; does not affect the pages [default: all cores]
@@ -45,11 +55,23 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
+    if args.course {
+        return write_course(catalog, args);
+    }
     let mut gallery = read(args)?;
     choose(&mut gallery, &args.demos)?;
-    let pages = work::pages(catalog, &mut gallery, args.from.is_none() && args.demos.is_empty())?;
-    let folder = Folder::open(&args.out, &pages)?;
-    let work = Arc::new(GalleryBuild::new(gallery, pages, folder, command(args)));
+    let is_complete = args.from.is_none() && args.demos.is_empty();
+    let pages = work::pages(catalog, &mut gallery, is_complete)?;
+    let mut course = CourseBuild::new(catalog, course::BESIDE_GALLERY, false);
+    let lessons = course::built_in();
+    if is_complete && course.has_protocols_for(&lessons) {
+        course.render(&lessons)?;
+    }
+    let files = pages.iter().map(|page| page.file.as_str()).chain(course.files());
+    let folder = Folder::open(&args.out, &files.collect::<Vec<_>>())?;
+    course.write(&folder)?;
+    let link = course.files().next().map(|_| course::BESIDE_GALLERY);
+    let work = Arc::new(GalleryBuild::new(gallery, pages, folder, command(args), link));
     let shared = Arc::clone(&work);
     let interrupt_guard = interrupt::on_interrupt(move || shared.interrupted());
     run(&work, args.jobs)?;
@@ -57,7 +79,44 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     work.write_index()?;
     console::out(&summary(&work))?;
     args.open.page(&work.folder.index());
-    Ok(exit(&work))
+    Ok(if course.problems.is_empty() { exit(&work) } else { Exit::Violated })
+}
+
+fn write_course(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
+    let lessons = match &args.from {
+        None => course::built_in(),
+        Some(file) => {
+            Course::read(&read_text(file)?, file.parent().unwrap_or(file)).map_err(|why| {
+                Failure::new(
+                    format!("{} is not a valid course file: {why}", results::display_path(file)),
+                    "see docs/guides/narration.md for an example",
+                )
+            })?
+        }
+    };
+    let mut course = CourseBuild::new(catalog, INDEX, args.site);
+    course.render(&lessons)?;
+    let folder = Folder::open(&args.out, &course.files().collect::<Vec<_>>())?;
+    course.write(&folder)?;
+    let (outcome, exit) = match course.problems.len() as u64 {
+        0 => ("every step occurred".to_owned(), Exit::Held),
+        count => (print::counted(count, "problem"), Exit::Violated),
+    };
+    let lessons = print::counted(lessons.lessons.len() as u64, "lesson");
+    let index = results::display_path(&folder.index());
+    console::out(&format!("{lessons}: {outcome}\ncourse        {index}\n"))?;
+    args.open.page(&folder.index());
+    Ok(exit)
+}
+
+fn read_text(file: &Path) -> Result<String, Failure> {
+    read_file(file, MAX_SOURCE_BYTES).map_err(|error| {
+        let shown = results::display_path(file);
+        Failure::new(
+            format!("cannot read {shown}: {}", console::describe_io_error(&error)),
+            "name another file",
+        )
+    })
 }
 
 /// Reads the gallery file of `--from`, or else the built-in gallery.
@@ -65,13 +124,7 @@ fn read(args: &Args) -> Result<Gallery, Failure> {
     let Some(file) = &args.from else {
         return Ok(built_in());
     };
-    let text = read_file(file, MAX_SOURCE_BYTES).map_err(|error| {
-        let shown = results::display_path(file);
-        Failure::new(
-            format!("cannot read {shown}: {}", console::describe_io_error(&error)),
-            "name another file",
-        )
-    })?;
+    let text = read_text(file)?;
     let mut gallery = Gallery::read(&text).map_err(|why| {
         Failure::new(
             format!("{} is not a valid gallery file: {why}", results::display_path(file)),

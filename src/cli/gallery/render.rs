@@ -6,7 +6,7 @@ use rehearsal_experiments::compare::default_seeds;
 use rehearsal_experiments::violations::reasons;
 use rehearsal_reports::comparison::comparison;
 use rehearsal_reports::gallery::{DemoOutcome, DemoRun, Measurement, Value, diagram};
-use rehearsal_reports::{Reproduce, report};
+use rehearsal_reports::{Reproduce, report, with_introduction};
 use rehearsal_scenarios::{Loaded, Variants};
 use rehearsal_sim::plan::RunOptions;
 use rehearsal_sim::record::{RunSummary, RunVerdict};
@@ -28,7 +28,10 @@ pub(super) fn page(page: &Page, jobs: Option<u16>) -> Result<Finished, Failure> 
 
 fn one(page: &Page, loaded: &Loaded) -> Result<Finished, Failure> {
     let seed = loaded.plan.seed;
-    let record = exec::run(&loaded.entry, &*exec::plan(loaded, seed)?, seed, &RunOptions::TRACED)?;
+    let mut record =
+        exec::run(&loaded.entry, &*exec::plan(loaded, seed)?, seed, &RunOptions::TRACED)?;
+    // The page marks the steps that did not occur.
+    loaded.narrate(&mut record);
     let command = page.scenario.reproduce(&record.head);
     let replay = trace::with_subcommand(&command, "replay");
     let lines = Reproduce { run: command.clone(), minimal: None, replay };
@@ -81,7 +84,7 @@ fn matrix(page: &Page, variants: &Variants, jobs: Option<u16>) -> Result<Finishe
             command: compared.command.clone(),
         },
         bars: bars(page, &all)?,
-        text: comparison(&compared),
+        text: with_introduction(&comparison(&compared), &variants.points[0].introduction()),
     })
 }
 

@@ -103,6 +103,8 @@ pub(super) struct GalleryBuild {
     pub(super) pages: Vec<Page>,
     pub(super) folder: Folder,
     command: String,
+    /// The front page of the course, if the gallery includes it.
+    course: Option<&'static str>,
     finished: Mutex<Vec<Option<Finished>>>,
 }
 
@@ -112,9 +114,10 @@ impl GalleryBuild {
         pages: Vec<Page>,
         folder: Folder,
         command: String,
+        course: Option<&'static str>,
     ) -> GalleryBuild {
         let finished = Mutex::new(pages.iter().map(|_| None).collect());
-        GalleryBuild { gallery, pages, folder, command, finished }
+        GalleryBuild { gallery, pages, folder, command, course, finished }
     }
 
     fn finished(&self) -> MutexGuard<'_, Vec<Option<Finished>>> {
@@ -154,7 +157,9 @@ impl GalleryBuild {
     }
 
     pub(super) fn write_index(&self) -> Result<(), Failure> {
-        self.folder.put_index(&html::index(&self.index_data(Vec::new())))
+        let page = html::index(&self.index_data(Vec::new()));
+        let linked = self.course.map(|course| rehearsal_reports::course::with_link(&page, course));
+        self.folder.put_index(&linked.unwrap_or(page))
     }
 
     /// Writes an index of the pages finished so far, and returns the message to print on Ctrl-C.
