@@ -16,32 +16,24 @@ const MAX_WRITE = 1 << 20;
 /** @typedef {import("./files.js").Descriptor} Descriptor */
 /** @typedef {Record<string, (...args: any[]) => void>} Calls */
 
-/** The module's linear memory. */
+/** The module's linear memory. Its fields are little-endian. */
 class Memory {
   /** @type {WebAssembly.Memory | undefined} */
   exported;
-  cached = Buffer.alloc(0);
+  bytes = Buffer.alloc(0);
+  view = new DataView(this.bytes.buffer);
 
-  get bytes() {
-    // Growing the memory detaches its buffer.
-    if (this.cached.length === 0 && this.exported) this.cached = Buffer.from(this.exported.buffer);
-    return this.cached;
+  /** Growing the memory detaches its buffer, which then has no length. */
+  refresh() {
+    if (!this.exported) throw new Errno(ERRNO.inval);
+    this.bytes = Buffer.from(this.exported.buffer);
+    this.view = new DataView(this.exported.buffer);
   }
 
   /** @param {number} at @param {number} size */
   slice(at, size) {
     if (at < 0 || size < 0 || at + size > this.bytes.length) throw new Errno(ERRNO.inval);
     return this.bytes.subarray(at, at + size);
-  }
-
-  /** @param {number} at @param {number} count */
-  vectors(at, count) {
-    const { bytes } = this;
-    const all = [];
-    for (const end = at + 8 * Math.min(count, 1024); at < end; at += 8) {
-      all.push(this.slice(bytes.readUInt32LE(at), bytes.readUInt32LE(at + 4)));
-    }
-    return all;
   }
 }
 
@@ -63,38 +55,47 @@ function stringCalls(prefix, strings, memory) {
 
 /** @param {Machine} machine @param {Files} files @param {Memory} memory @returns {Calls} */
 function timeCalls(machine, files, memory) {
-  /** @param {number} at */
-  function subscription(at) {
-    const { bytes } = memory;
-    const [type, id] = [bytes.readUInt8(at + 8), bytes.readUInt32LE(at + 16)];
-    const isInput = type === EVENT.read && files.descriptors[id]?.entry.device === "stdin";
-    let deadline = isInput ? Infinity : 0;
-    if (type === EVENT.clock) {
-      const start = bytes.readUInt8(at + 40) & 1 ? machine.clock(id === REALTIME) : 0n;
-      deadline = machine.now + Number(bytes.readBigUInt64LE(at + 24) - start);
-    }
-    return { userdata: bytes.readBigUInt64LE(at), type, isInput, deadline };
+  /**
+   * When a subscription is due. Input has no deadline, and other files are always ready.
+   * @param {number} at
+   */
+  function deadline(at) {
+    const { view } = memory;
+    const type = view.getUint8(at + 8);
+    const id = view.getUint32(at + 16, true);
+    if (type !== EVENT.clock) return type === EVENT.read && files.descriptors[id]?.entry.device === "stdin" ? Infinity : 0;
+    const timeout = view.getBigUint64(at + 24, true);
+    return machine.now + Number(view.getUint8(at + 40) & 1 ? timeout - machine.clock(id === REALTIME) : timeout);
   }
   return {
-    clock_res_get: (_id, result) => memory.bytes.writeBigUInt64LE(1000n, result),
+    clock_res_get: (_id, result) => memory.view.setBigUint64(result, 1000n, true),
     clock_time_get(id, _precision, result) {
       machine.spend();
-      memory.bytes.writeBigInt64LE(machine.clock(id === REALTIME), result);
+      memory.view.setBigInt64(result, machine.clock(id === REALTIME), true);
     },
     sched_yield: () => machine.yield(),
     poll_oneoff(subscriptions, events, count, result) {
       if (count <= 0 || count > 4096) throw new Errno(ERRNO.inval);
-      const all = [];
-      for (let index = 0; index < count; index++) all.push(subscription(subscriptions + 48 * index));
-      machine.wait(Math.min(...all.map((one) => one.deadline)), all.some((one) => one.isInput));
-      const due = all.filter((one) => (one.isInput ? machine.input.length > 0 : one.deadline <= machine.now));
-      for (const [index, { userdata, type, isInput }] of due.entries()) {
-        const event = memory.slice(events + 32 * index, 32).fill(0);
-        event.writeBigUInt64LE(userdata);
-        event[10] = type;
-        if (isInput) event.writeUInt32LE(machine.input[0].length, 16);
+      const deadlines = [];
+      let earliest = Infinity;
+      for (let index = 0; index < count; index++) {
+        deadlines.push(deadline(subscriptions + 48 * index));
+        earliest = Math.min(earliest, deadlines[index]);
       }
-      memory.bytes.writeUInt32LE(due.length, result);
+      machine.wait(earliest, deadlines.includes(Infinity));
+      const { view } = memory;
+      let due = 0;
+      for (let index = 0; index < count; index++) {
+        const isInput = deadlines[index] === Infinity;
+        if (isInput ? machine.input.length === 0 : deadlines[index] > machine.now) continue;
+        const from = subscriptions + 48 * index;
+        const to = events + 32 * due++;
+        view.setBigUint64(to, view.getBigUint64(from, true), true);
+        for (let at = 8; at < 32; at += 4) view.setUint32(to + at, 0);
+        view.setUint8(to + 10, view.getUint8(from + 8));
+        if (isInput) view.setUint32(to + 16, machine.input[0].length, true);
+      }
+      view.setUint32(result, due, true);
     },
   };
 }
@@ -109,23 +110,26 @@ function transferCalls(machine, files, memory) {
       if (machine.input.length === 0) throw new Errno(ERRNO.again);
     }
     let total = 0;
-    for (const target of memory.vectors(vectors, count)) {
+    for (let at = vectors; at < vectors + 8 * count; at += 8) {
+      const target = memory.slice(memory.view.getUint32(at, true), memory.view.getUint32(at + 4, true));
       if (device === "stdin") total += machine.read(target);
       else total += device?.endsWith("random") ? machine.fillRandom(target) : files.read(file, target);
     }
-    memory.bytes.writeUInt32LE(total, result);
+    memory.view.setUint32(result, total, true);
   }
   /** @param {Descriptor} file @param {number} vectors @param {number} count @param {number} result */
   function write(file, vectors, count, result) {
     const { device } = file.entry;
     let total = 0;
-    for (const vector of memory.vectors(vectors, count)) {
-      const source = total + vector.length > MAX_WRITE ? vector.subarray(0, MAX_WRITE - total) : vector;
-      if (device === "stdout" || device === "stderr") machine.write(device, source.toString("latin1"));
-      else if (!device) files.write(file, source);
-      total += source.length;
+    for (let at = vectors; at < vectors + 8 * count; at += 8) {
+      const start = memory.view.getUint32(at, true);
+      const size = Math.min(memory.view.getUint32(at + 4, true), MAX_WRITE - total);
+      if (device === "stdout" || device === "stderr") {
+        machine.write(device, memory.bytes.toString("latin1", start, start + size));
+      } else if (!device) files.write(file, memory.slice(start, size));
+      total += size;
     }
-    memory.bytes.writeUInt32LE(total, result);
+    memory.view.setUint32(result, total, true);
   }
   /** @param {number} fd @param {bigint} offset */
   const at = (fd, offset) => ({ ...files.descriptor(fd), position: Number(BigInt.asUintN(64, offset)) });
@@ -189,11 +193,26 @@ function fileCalls(files, memory) {
   };
 }
 
+/** @param {Calls[string]} call @param {Memory} memory */
+function withErrno(call, memory) {
+  return (/** @type {unknown[]} */ ...args) => {
+    try {
+      if (memory.bytes.length === 0) memory.refresh();
+      call(...args);
+      return ERRNO.ok;
+    } catch (error) {
+      if (error instanceof Errno) return error.code;
+      throw error;
+    }
+  };
+}
+
 /**
  * Runs a module until it exits, which throws `Stop`.
- * @param {WebAssembly.Module} compiled @param {Machine} machine @param {Memory} memory
+ * @param {WebAssembly.Module} compiled @param {Machine} machine
  */
-function run(compiled, machine, memory) {
+function run(compiled, machine) {
+  const memory = new Memory();
   const files = new Files();
   /** @type {Calls} */
   const calls = {
@@ -210,15 +229,7 @@ function run(compiled, machine, memory) {
   const imports = Object.create(null);
   for (const { name } of WebAssembly.Module.imports(compiled)) {
     const call = Object.hasOwn(calls, name) ? calls[name] : undefined;
-    imports[name] = (/** @type {unknown[]} */ ...args) => {
-      try {
-        call?.(...args);
-        return call ? ERRNO.ok : ERRNO.nosys;
-      } catch (error) {
-        if (error instanceof Errno) return error.code;
-        throw error;
-      }
-    };
+    imports[name] = call ? withErrno(call, memory) : () => ERRNO.nosys;
   }
   const { exports } = new WebAssembly.Instance(compiled, { wasi_snapshot_preview1: imports });
   memory.exported = /** @type {WebAssembly.Memory} */ (exports.memory);
@@ -226,4 +237,4 @@ function run(compiled, machine, memory) {
   calls.proc_exit(0);
 }
 
-module.exports = { Memory, run };
+module.exports = { run };

@@ -8,9 +8,8 @@ const TICK_NS = 1e6;
 const FREE_POLLS = 100;
 const MAX_SPIN_NS = 5e9;
 const MAX_YIELDS = 100_000;
-const MAX_LINE = 16 << 20;
 
-/** @typedef {{now: number, wall: bigint, seed?: bigint, input?: Buffer}} Step */
+/** @typedef {{now: number, wall: bigint, seed?: bigint, input?: string}} Step */
 /** @typedef {{print(line: string): void, flush(): void, endStep(wake: number): Step}} Link */
 
 /** Thrown through the module's stack to end the node. */
@@ -31,9 +30,11 @@ class Machine {
     this.now = step.now + Number(this.random() % 500_000n);
     this.stepStart = step.now;
     this.wallOffset = 0n;
-    /** @type {Buffer[]} */
+    /** @type {string[]} Bytes, as Latin-1. */
     this.input = [];
-    this.partial = { stdout: "", stderr: "" };
+    // Each stream's unfinished line, and the length at which it is cut.
+    this.stdout = { partial: "", limit: 16 << 20 };
+    this.stderr = { partial: "", limit: 1 << 16 };
     this.emptyPolls = 0;
     this.yields = 0;
     /** When the module last waited or looked for input. */
@@ -96,10 +97,9 @@ class Machine {
     const isPoll = deadline <= this.now;
     if (isPoll) this.spend();
     if (isPoll && !forInput) return;
-    const hasInput = () => forInput && this.input.length > 0;
-    this.emptyPolls = isPoll && !hasInput() ? this.emptyPolls + 1 : 0;
+    this.emptyPolls = isPoll && this.input.length === 0 ? this.emptyPolls + 1 : 0;
     const end = this.emptyPolls > FREE_POLLS ? this.now + TICK_NS : deadline;
-    while (this.now < end && !hasInput()) {
+    while (this.now < end && !(forInput && this.input.length > 0)) {
       this.receive(this.link.endStep(Math.max(end, this.stepStart + TICK_NS)));
     }
     this.attentiveAt = this.now;
@@ -109,21 +109,24 @@ class Machine {
   /** Returns 0 if there is no input. @param {Buffer} target */
   read(target) {
     if (this.input.length === 0) return 0;
-    const count = this.input[0].copy(target);
-    if (count < this.input[0].length) this.input[0] = this.input[0].subarray(count);
+    const count = target.write(this.input[0], "latin1");
+    if (count < this.input[0].length) this.input[0] = this.input[0].slice(count);
     else this.input.shift();
     return count;
   }
 
   /** @param {"stdout" | "stderr"} stream @param {string} text Bytes, as Latin-1. */
   write(stream, text) {
-    const lines = text.split("\n");
-    lines[0] = this.partial[stream] + lines[0];
-    const limit = stream === "stdout" ? MAX_LINE : 1 << 16;
-    this.partial[stream] = lines[lines.length - 1].length > limit ? "" : (lines.pop() ?? "");
-    for (const line of lines) this.link.print(`${stream} ${line}`);
+    const state = stream === "stdout" ? this.stdout : this.stderr;
+    if (state.partial.length > state.limit) text = `\n${text}`;
+    let start = 0;
+    for (let end; (end = text.indexOf("\n", start)) >= 0; start = end + 1) {
+      this.link.print(`${stream} ${state.partial}${text.slice(start, end)}`);
+      state.partial = "";
+    }
+    state.partial += text.slice(start);
     // The log must reach the simulator even if the step never ends.
-    if (stream === "stderr" && lines.length > 0) this.link.flush();
+    if (stream === "stderr" && start > 0) this.link.flush();
   }
 }
 

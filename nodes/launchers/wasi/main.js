@@ -11,14 +11,15 @@
 
 const { readSync, writeSync } = require("fs");
 const { Worker } = require("worker_threads");
-const { Memory, run } = require("./calls.js");
+const { run } = require("./calls.js");
 const { Machine, Stop } = require("./machine.js");
 const { compile } = require("./module.js");
 
 const SLOTS = 256;
 const SLOT = { unused: 0, waiting: 1, running: 2 };
 const MAX_STEP_BYTES = 32 << 20;
-const NEWLINE = 10;
+const [NEWLINE, SPACE, ZERO] = Buffer.from("\n 0");
+const STEP_HEAD = /^\d+ (\d+) (\d+) (\S+) /;
 const REPLACED = Symbol("the slot has a new node");
 
 /**
@@ -37,9 +38,9 @@ function readSome(buffer, at, size) {
   return count;
 }
 
-/** @param {Buffer} data */
-function writeAll(data) {
-  for (let done = 0; done < data.length; ) done += writeSync(1, data, done);
+/** @param {string} text Bytes, as Latin-1. */
+function writeAll(text) {
+  while (text) text = text.slice(writeSync(1, text, null, "latin1"));
 }
 
 /** @param {Shared} shared @param {number} slot */
@@ -66,7 +67,7 @@ class Link {
   }
 
   flush() {
-    writeAll(Buffer.from(this.output, "latin1"));
+    writeAll(this.output);
     this.output = "";
   }
 
@@ -74,7 +75,8 @@ class Link {
   awaitTurn() {
     const { line, shared } = this;
     for (let size = 0; size === 0 || line[size - 1] !== NEWLINE; ) size += readSome(line, size, line.length - size);
-    const slot = parseInt(line.toString("latin1", 0, 4));
+    let slot = 0;
+    for (let at = 0; line[at] !== SPACE; at++) slot = 10 * slot + line[at] - ZERO;
     if (slot === this.slot) return;
     Atomics.store(shared.slots, this.slot, SLOT.waiting);
     if (Atomics.exchange(shared.slots, slot, SLOT.running) === SLOT.unused) spawn(shared, slot);
@@ -84,13 +86,14 @@ class Link {
 
   /** @returns {import("./machine.js").Step} */
   step() {
-    const head = this.line.toString("latin1", 0, 80).split(" ", 4);
-    const input = this.line.subarray(head.join(" ").length + 1, this.line.indexOf(NEWLINE) + 1);
+    const line = this.line.toString("latin1", 0, this.line.indexOf(NEWLINE) + 1);
+    const head = STEP_HEAD.exec(line) ?? [""];
+    const input = line.slice(head[0].length);
     return {
       now: Number(head[1]),
       wall: BigInt(head[2]),
       seed: head[3] === "-" ? undefined : BigInt(head[3]),
-      input: input.length > 1 ? Buffer.from(input) : undefined,
+      input: input.length > 1 ? input : undefined,
     };
   }
 
@@ -125,7 +128,7 @@ function serve(shared, slot) {
   for (;;) {
     const machine = new Machine(link, link.step());
     try {
-      run(shared.compiled, machine, new Memory());
+      run(shared.compiled, machine);
     } catch (error) {
       if (error === REPLACED) continue;
       report(error, machine);
@@ -141,9 +144,9 @@ function start(sources, bytes) {
     compiled = compile(bytes);
   } catch (error) {
     const text = error instanceof Error ? error.message : String(error);
-    return writeAll(Buffer.from(`invalid ${text.replace("WebAssembly.Module():", "it is not valid WebAssembly:")}\n`));
+    return writeAll(`invalid ${text.replace("WebAssembly.Module():", "it is not valid WebAssembly:")}\n`);
   }
-  writeAll(Buffer.from("ready\n"));
+  writeAll("ready\n");
   const slots = new Int32Array(new SharedArrayBuffer(4 * SLOTS));
   spawn({ compiled, slots, line: new Uint8Array(new SharedArrayBuffer(MAX_STEP_BYTES)), sources }, 0);
 }
