@@ -65,12 +65,16 @@ class Simulator:
         self.job_has_read = False
 
     def report(self, **fields: object) -> None:
-        for stream in filter(None, (sys.stderr, sys.stdout, sys.__stdout__)):
+        self.write(json.dumps(fields).encode())
+
+    def write(self, line: bytes) -> None:
+        for stream in (sys.stderr, sys.stdout, sys.__stdout__):
             try:
-                stream.flush()
+                if stream is not None:
+                    stream.flush()
             except (AttributeError, ValueError):
                 pass  # The program has replaced, closed or detached it.
-        os.write(self.output, b"\n%s\n" % json.dumps(fields).encode())
+        os.write(self.output, b"\n%s\n" % line)
 
     def unsupported(self, feature: str) -> NoReturn:
         self.report(unsupported=feature)
@@ -84,13 +88,14 @@ class Simulator:
         if not line:
             os._exit(0)
         head, _, message = line.partition(b',"msg":')
-        step = json.loads(head + b"}")
-        if "seed" in step:
-            self.random.seed(step["seed"])
+        # This runs up to 1,000 times per simulated second, and `json` would take most of the time.
+        now, wall, *seed = map(int, head.translate(None, b'{":adelnosw').split(b","))
+        if seed:
+            self.random.seed(seed[0])
             # Nodes that seed a generator from the clock must not all get the same seed.
-            self.now = step["now"] + self.random.randrange(1_000_000)
-        self.now = max(self.now, step["now"])
-        self.wall_offset = step["wall"] - step["now"]
+            self.now = now + self.random.randrange(1_000_000)
+        self.now = max(self.now, now)
+        self.wall_offset = wall - now
         if message != b"null}\n":
             self.lines.append(message[:-2] + b"\n")
             self.empty_polls = 0
@@ -102,7 +107,7 @@ class Simulator:
             raise WouldBlock
         end = None if seconds is None else self.now + math.ceil(min(seconds, 1e9) * 1e9)
         while not (for_input and self.lines) and (end is None or self.now < end):
-            self.report(idle=end)
+            self.write(b'{"idle":null}' if end is None else b'{"idle":%d}' % end)
             self.receive()
 
     def poll(self, seconds: float | None, for_input: bool, free_polls: int = 16) -> bool:

@@ -1,44 +1,36 @@
 //! A child process with pipes that never block the simulation indefinitely.
 
-use std::io::{self, Read, Write};
+use std::io;
 use std::process::{Command, Stdio};
-use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
+use std::sync::mpsc::RecvTimeoutError;
 use std::thread;
 use std::time::Duration;
 
+use super::Watchdog;
 use super::group::Group;
+use super::pipes::{self, Pipes};
 use super::stderr::Stderr;
-use super::{CHUNK_BYTES, Watchdog, background};
 use crate::failure::Failure;
 use crate::logs::Log;
 
 pub(super) struct Child {
     pub(super) group: Group,
-    pub(super) stdin: Sender<Vec<u8>>,
-    stdout: Receiver<Vec<u8>>,
+    pub(super) pipes: Box<dyn Pipes>,
     pub(super) stderr: Stderr,
 }
 
 impl Child {
-    pub(super) fn spawn(mut command: Command, log: Option<Log>) -> io::Result<Child> {
+    pub(super) fn spawn(
+        mut command: Command,
+        is_launcher: bool,
+        log: Option<Log>,
+    ) -> io::Result<Child> {
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut group = Group::spawn(command)?;
-        let mut input = group.child.stdin.take().expect("stdin is piped");
-        let mut output = group.child.stdout.take().expect("stdout is piped");
+        let stdin = group.child.stdin.take().expect("stdin is piped");
+        let stdout = group.child.stdout.take().expect("stdout is piped");
         let stderr = Stderr::collect(group.child.stderr.take().expect("stderr is piped"), log)?;
-        let (stdin, lines) = mpsc::channel::<Vec<u8>>();
-        background(Box::new(move || {
-            // Ignore write errors: if the process has exited, `Child::receive` reports it.
-            let _ = lines.iter().try_for_each(|line| input.write_all(&line));
-        }))?;
-        let (chunks, stdout) = mpsc::sync_channel(256);
-        background(Box::new(move || {
-            let mut buffer = vec![0; CHUNK_BYTES];
-            while let Ok(size @ 1..) = output.read(&mut buffer)
-                && chunks.send(buffer[..size].to_vec()).is_ok()
-            {}
-        }))?;
-        Ok(Child { group, stdin, stdout, stderr })
+        Ok(Child { group, pipes: pipes::connect(stdin, stdout, is_launcher)?, stderr })
     }
 
     /// Returns more of stdout, which may be nothing yet. Without a watchdog, it returns `None`
@@ -49,7 +41,7 @@ impl Child {
     ) -> Result<Option<Vec<u8>>, Failure> {
         let wait = if watchdog.is_some() { Watchdog::INTERVAL } else { Duration::ZERO };
         let mut output = Vec::new();
-        match self.stdout.recv_timeout(wait) {
+        match self.pipes.read(wait) {
             Ok(chunk) => output = chunk,
             Err(RecvTimeoutError::Disconnected) => return Err(self.exit()),
             // The program has exited, but one of its children may still hold the pipe open.

@@ -203,7 +203,7 @@ impl Driver {
         let seed = self.seed.take().map_or_else(String::new, |seed| format!(r#","seed":{seed}"#));
         let message = self.encode(step).unwrap_or_else(|| "null".to_owned());
         let (now, wall) = (step.now.0, step.wall.0);
-        // The launchers rely on `msg` being the last field.
+        // The launchers rely on the order of the fields.
         format!(r#"{{"now":{now},"wall":{wall}{seed},"msg":{message}}}"#)
     }
 
@@ -255,7 +255,9 @@ impl Driver {
 impl Drop for Driver {
     fn drop(&mut self) {
         let forks = |process: &mut Process| process.child().is_some_and(|child| child.group.forks);
-        if let Some(process) = self.process.take_if(|process| forks(process) && self.is_reusable) {
+        if let Some(mut process) =
+            self.process.take_if(|process| forks(process) && self.is_reusable)
+        {
             process.write("reset".to_owned());
             lock(&self.program.shared.idle_launchers).push(process);
         }

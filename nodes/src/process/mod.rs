@@ -4,6 +4,7 @@ mod child;
 mod driver;
 mod group;
 pub(crate) mod hosted;
+mod pipes;
 mod stderr;
 mod watchdog;
 
@@ -41,14 +42,20 @@ impl Process {
     fn spawn(program: &Program, with_launcher: bool, log: Option<Log>) -> io::Result<Process> {
         match program.shared.host {
             Some(spawn) => Ok(Process::new(Backend::Hosted(spawn(with_launcher)))),
-            None => {
-                Process::of_command(program.command(with_launcher).map_err(io::Error::other)?, log)
-            }
+            None => Process::of_command(
+                program.command(with_launcher).map_err(io::Error::other)?,
+                with_launcher,
+                log,
+            ),
         }
     }
 
-    pub(crate) fn of_command(command: Command, log: Option<Log>) -> io::Result<Process> {
-        Ok(Process::new(Backend::Child(Child::spawn(command, log)?)))
+    pub(crate) fn of_command(
+        command: Command,
+        is_launcher: bool,
+        log: Option<Log>,
+    ) -> io::Result<Process> {
+        Ok(Process::new(Backend::Child(Child::spawn(command, is_launcher, log)?)))
     }
 
     fn new(backend: Backend) -> Process {
@@ -60,13 +67,13 @@ impl Process {
         if let Backend::Child(child) = &mut self.backend { Some(child) } else { None }
     }
 
-    pub(crate) fn write(&self, line: String) {
+    pub(crate) fn write(&mut self, line: String) {
         self.write_bytes((line + "\n").into_bytes());
     }
 
-    pub(crate) fn write_bytes(&self, bytes: Vec<u8>) {
-        match &self.backend {
-            Backend::Child(child) => drop(child.stdin.send(bytes)),
+    pub(crate) fn write_bytes(&mut self, bytes: Vec<u8>) {
+        match &mut self.backend {
+            Backend::Child(child) => child.pipes.write(bytes),
             Backend::Hosted(process) => process.write(&String::from_utf8_lossy(&bytes)),
         }
     }

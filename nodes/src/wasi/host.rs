@@ -13,8 +13,9 @@ use crate::{interpreter, lock};
 
 pub(super) const MEMORY_LIMIT_MIB: u32 = 256;
 const PAGES_PER_MIB: u32 = 16;
-/// Only V8's baseline compiler runs. Optimizing a Go module takes longer than most runs.
-const ENGINE_FLAGS: [&str; 3] = ["--liftoff", "--no-wasm-tier-up", "--no-wasm-dynamic-tiering"];
+/// V8 optimizes the module once for all threads, but would optimize the launcher's JavaScript again
+/// in each of them, which costs more than it saves.
+const ENGINE_FLAGS: [&str; 2] = ["--no-opt", "--single-threaded-gc"];
 const COMPILE_LIMIT: Duration = Duration::from_secs(60);
 
 macro_rules! sources {
@@ -47,7 +48,8 @@ impl Module {
         let mut command = Command::new(&self.node);
         command.arg(format!("--wasm-max-mem-pages={}", MEMORY_LIMIT_MIB * PAGES_PER_MIB));
         command.args(ENGINE_FLAGS).args(["-e", SOURCES[0].1]).env_remove("NODE_OPTIONS");
-        let mut process = Process::of_command(command, None).map_err(|error| error.to_string())?;
+        let mut process =
+            Process::of_command(command, true, None).map_err(|error| error.to_string())?;
         for part in [Value::from_iter(SOURCES).to_string().as_bytes(), &self.bytes] {
             process.write_bytes([format!("{:12}", part.len()).as_bytes(), part].concat());
         }
