@@ -22,7 +22,13 @@ pub(crate) struct Args {
     /// Output folder; never overwrites a file [default: the student's id, or the exercise's name]
     #[arg(long, value_name = "DIR", requires = "exercise")]
     out: Option<PathBuf>,
+    /// The language of a bundled lab's starter program [default: python]
+    #[arg(long, requires = "exercise", value_parser = LANGUAGES.map(|language| language.0))]
+    language: Option<String>,
 }
+
+/// The languages of the bundled starters, with their file extensions.
+const LANGUAGES: [(&str, &str); 3] = [("python", "py"), ("go", "go"), ("javascript", "js")];
 
 pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     let Some(source) = &args.exercise else {
@@ -41,7 +47,10 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
         sheet +=
             &comment("Write each answer on a line without `#`. Text and durations need quotes.");
     }
-    let mut files = Vec::from_iter(exercise.starter.clone());
+    let mut files = match &args.language {
+        Some(language) => starter_files(source, language)?,
+        None => Vec::from_iter(exercise.starter.clone()),
+    };
     for task in &exercise.tasks {
         sheet += &format!("\n{}", question(task));
         let scenario = match task.scenario.swarm {
@@ -71,6 +80,22 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
         display_path(&folder.join(ANSWERS))
     ))?;
     Ok(Exit::Held)
+}
+
+/// The names and texts of a bundled lab's starter files.
+fn starter_files(lab: &str, language: &str) -> Result<Vec<(String, String)>, Failure> {
+    let extension = LANGUAGES.iter().find(|one| one.0 == language).map_or("", |one| one.1);
+    let text = exercise::bundled_starter(lab, extension).ok_or_else(|| {
+        Failure::new(
+            format!("{} has no starter in {language}", console::escape_controls(lab)),
+            "--language applies to broadcast-lab, register-lab and raft-lab",
+        )
+    })?;
+    let mut files = vec![(format!("node.{extension}"), text.to_owned())];
+    if extension == "go" {
+        files.push(("go.mod".to_owned(), "module node\n\ngo 1.22\n".to_owned()));
+    }
+    Ok(files)
 }
 
 /// Formats a task's section of the answer sheet.

@@ -66,3 +66,4 @@ mod usage_errors;
 mod validate;
 mod variants;
 mod versions;
+mod wasi;

@@ -78,16 +78,25 @@ const FILES: &[(&str, &str)] = bundled![
     "kafka.toml",
     "quorums.toml",
     "broadcast-lab.toml",
+    "broadcast_starter.go",
     "broadcast_starter.py",
     "register-lab.toml",
+    "register_starter.go",
     "register_starter.py",
     "raft-lab.toml",
+    "raft_starter.go",
     "raft_starter.py"
 ];
 
 /// The names of the bundled exercises.
 pub fn names() -> impl Iterator<Item = &'static str> {
     FILES.iter().filter_map(|(file, _)| file.strip_suffix(".toml"))
+}
+
+/// The starter program of a bundled lab, in the language with this file extension.
+pub fn bundled_starter(lab: &str, extension: &str) -> Option<&'static str> {
+    let name = format!("{}_starter.{extension}", lab.strip_suffix("-lab")?);
+    FILES.iter().find(|(file, _)| *file == name).map(|(_, text)| *text)
 }
 
 /// Whether a measure is in nanoseconds.

@@ -4,7 +4,7 @@ use std::fs;
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 
-use rehearsal_scenarios::exercise::{Answers, Exercise};
+use rehearsal_scenarios::exercise::{Answers, Exercise, bundled_starter};
 use rehearsal_sim::sort::CompactSort;
 
 use super::names::{self, has_extension, is_archive, is_document};
@@ -155,10 +155,12 @@ fn text(file: &Path) -> String {
     String::from_utf8_lossy(&head(file, MAX_BYTES).unwrap_or_default()).replace('\u{feff}', "")
 }
 
-/// Whether a file equals the handout's starter program, ignoring white space.
+/// Whether a file equals the handout's starter program in any language, ignoring white space.
 pub(super) fn is_starter(file: &Path, exercise: &Exercise) -> bool {
-    let starter = exercise.starter.as_ref();
-    starter.is_some_and(|(_, code)| code.split_whitespace().eq(text(file).split_whitespace()))
+    let extension = file.extension().unwrap_or_default().to_string_lossy();
+    let own = exercise.starter.as_ref().map(|(_, code)| code.as_str());
+    let mut starters = own.into_iter().chain(bundled_starter(&exercise.name, &extension));
+    starters.any(|code| code.split_whitespace().eq(text(file).split_whitespace()))
 }
 
 /// Whether a script has an import statement that names `module`.
