@@ -24,8 +24,11 @@ pub mod control;
 #[cfg(feature = "full")]
 #[doc(hidden)]
 pub mod course;
+#[cfg(feature = "full")]
+mod data_file;
 mod data_units;
 mod diagnose;
+mod distribution_files;
 mod durations;
 #[cfg(feature = "full")]
 #[doc(hidden)]

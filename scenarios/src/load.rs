@@ -13,6 +13,7 @@ use crate::aliases;
 use crate::arrivals_csv;
 use crate::conditional;
 use crate::diagnose;
+use crate::distribution_files::DistributionFiles;
 use crate::files::{self, OpenedFile, Origin};
 use crate::language::TheoryTable;
 use crate::matrix::{self, Axis, Matrix, Point};
@@ -245,6 +246,7 @@ struct MergedScenario {
     fingerprint: Digest,
     /// The messages of the warnings that are shown only if they hold at every point.
     conditional: Vec<String>,
+    distributions: DistributionFiles,
 }
 
 impl MergedScenario {
@@ -329,6 +331,7 @@ impl MergedScenario {
             text,
             fingerprint,
             conditional: Vec::new(),
+            distributions: DistributionFiles::default(),
         })
     }
 
@@ -421,11 +424,10 @@ impl MergedScenario {
         findings.extend(aliases::resolve(&mut tree, &self.sources, catalog).err());
         let mut fingerprint = self.fingerprint;
         let (texts, sources) = (&self.texts, &mut self.sources);
-        Expander { texts, sources, fingerprint: &mut fingerprint, findings: &mut findings }.expand(
-            &mut tree,
-            &Path::default(),
-            catalog,
-        );
+        let mut expander =
+            Expander { texts, sources, fingerprint: &mut fingerprint, findings: &mut findings };
+        expander.expand(&mut tree, &Path::default(), catalog);
+        self.distributions.inline(&mut tree, catalog, &mut expander);
         let mut ctx = LoadContext::new(&tree);
         let is_generated = crate::generated::is_generated(&self.sources);
         let may_overlap = Sizes::read(&self.sources).is_some();

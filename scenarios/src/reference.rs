@@ -36,6 +36,10 @@ A distribution is written as a table with one key, its name. Sampled durations a
 and are identical on every machine. Quantiles from 0.000001 to 0.999999 are accurate to 0.1% (or one
 nanosecond), and means to 0.01%.
 
+A distribution of durations can also come from a `file` of samples, Prometheus buckets or HdrHistogram percentiles, as in
+`{ file = \"latency.csv\" }`. [Input files](../guides/input-files.md#distributions) describes its keys `unit`, `column`,
+`metric`, `where` and `max`.
+
 | Distribution | Applies to | Meaning | Example |
 |---|---|---|---|
 ";

@@ -20,11 +20,13 @@ use crate::language::{
 };
 use crate::matrix::MAX_POINTS;
 use crate::toml_text;
+use crate::tree::{Path, Step};
 
 /// Returns the JSON Schema (draft 2020-12) of scenarios for the given protocols.
 pub fn schema(catalog: &[Entry]) -> Value {
     let mut root = complete_schema(catalog);
     crate::durations::widen_schema(&mut root);
+    crate::distribution_files::widen_schema(&mut root);
     for tables in ["$defs", "properties"] {
         root[tables]
             .as_object_mut()
@@ -407,6 +409,17 @@ pub(crate) fn follow<'a>(root: &'a Value, schema: &'a Value) -> &'a Value {
         Some(name) => &root["$defs"][name],
         None => schema,
     }
+}
+
+/// The schemas that the value at `path` of a scenario can match.
+pub(crate) fn forms_at<'a>(root: &'a Value, path: &Path) -> Vec<&'a Value> {
+    path.0.iter().fold(vec![root], |forms, step| {
+        let children = forms.into_iter().filter_map(|form| match step {
+            Step::Key(key) => form["properties"].get(key).or(form.get("additionalProperties")),
+            Step::Index(_) => form.get("items"),
+        });
+        children.flat_map(|child| alternatives(root, child)).collect()
+    })
 }
 
 /// A schema and all of its `oneOf` and `anyOf` branches, with references resolved.

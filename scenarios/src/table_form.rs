@@ -5,7 +5,7 @@ use rehearsal_sim::catalog::Entry;
 use serde_json::Value;
 
 use crate::report::{Finding, Severity};
-use crate::schema::{alternatives, complete_schema, follow, keys};
+use crate::schema::{alternatives, complete_schema, follow, forms_at, keys};
 use crate::source::Site;
 use crate::tree::{Data, Path, Step, Tree};
 use crate::{diagnose, toml_text};
@@ -25,13 +25,7 @@ pub(crate) fn explain(findings: &mut [Finding], tree: &Tree, catalog: &[Entry]) 
         let Some(site) = finding.site().cloned() else { continue };
         let Some((path, name)) = word_at(tree, &site) else { continue };
         let root = &*root.get_or_insert_with(|| complete_schema(catalog));
-        let forms = path.0.iter().fold(vec![root], |forms, step| {
-            let children = forms.into_iter().filter_map(|form| match step {
-                Step::Key(key) => form["properties"].get(key).or(form.get("additionalProperties")),
-                Step::Index(_) => form.get("items"),
-            });
-            children.flat_map(|child| alternatives(root, child)).collect()
-        });
+        let forms = forms_at(root, &path);
         if let Some(form) = forms.into_iter().find(|form| form["properties"].get(name).is_some()) {
             let value = form["examples"][0].get(name).cloned();
             let value = value.unwrap_or_else(|| example(root, &form["properties"][name], 0));

@@ -10,6 +10,7 @@ mod check_inputs;
 mod chrome;
 mod contract;
 mod custom_catalog;
+mod distribution_files;
 mod evidence;
 mod exercises;
 mod exhaustive;

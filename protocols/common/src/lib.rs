@@ -17,6 +17,8 @@ pub mod kv;
 pub mod leader_client;
 #[doc(hidden)]
 pub mod limits;
+#[doc(hidden)]
+pub mod processing_time;
 pub mod quorum;
 pub mod retry;
 pub mod retrying_client;

@@ -6,8 +6,6 @@
 #[cfg(feature = "full")]
 mod file;
 #[cfg(feature = "full")]
-mod numbers;
-#[cfg(feature = "full")]
 mod table;
 #[cfg(feature = "full")]
 mod times;

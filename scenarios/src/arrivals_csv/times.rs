@@ -5,8 +5,9 @@ use rehearsal_sim::time::Span;
 use time::OffsetDateTime;
 use time::format_description::well_known::Iso8601;
 
-use super::numbers;
-use super::table::{Column, Kind};
+use super::table::{Kind, TimeColumn};
+use crate::data_file::column::Cell;
+use crate::data_file::numbers;
 use crate::diagnose;
 use crate::report::Finding;
 
@@ -31,14 +32,17 @@ impl Base {
     }
 }
 
-pub(super) fn arrivals(column: &Column, findings: &mut Vec<Finding>) -> Result<Vec<Span>, Finding> {
-    let Column { header, cells } = column;
+pub(super) fn arrivals(
+    column: &TimeColumn,
+    cells: &[Cell],
+    findings: &mut Vec<Finding>,
+) -> Result<Vec<Span>, Finding> {
     let mark = cells.iter().find_map(|cell| numbers::implied_mark(&cell.text));
     let mut first_base = None;
     let mut times: Vec<Span> = Vec::with_capacity(cells.len());
     for cell in cells {
         let invalid = |cause: &str| diagnose::invalid_cell(cell.site.clone(), cause);
-        let (base, time) = parse(&cell.text, header.unit, mark, header.delimiter)
+        let (base, time) = parse(&cell.text, column.unit, mark, column.header.delimiter)
             .map_err(|cause| invalid(&cause))?;
         let first = *first_base.get_or_insert(base);
         if base != first {
@@ -47,7 +51,7 @@ pub(super) fn arrivals(column: &Column, findings: &mut Vec<Finding>) -> Result<V
                 "this is {found}, but the first row has {expected}: use one form throughout"
             )));
         }
-        times.push(match (header.kind, base) {
+        times.push(match (column.kind, base) {
             (Kind::Gap, Base::Relative) => {
                 let sum = time.0.checked_add(times.last().map_or(0, |last| last.0));
                 Span(sum.ok_or_else(|| invalid("the gaps add up to more than 584 years"))?)

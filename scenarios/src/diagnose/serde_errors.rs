@@ -12,7 +12,7 @@ use crate::data_units::Size;
 use crate::report::Finding;
 use crate::tree::{Data, Path, Step, Tree};
 use crate::values::Rate;
-use crate::{language, properties, suggest};
+use crate::{distribution_files, language, properties, suggest};
 
 const NEGATIVE: &str =
     "a duration cannot be negative; to disable a timeout, make it longer than the run";
@@ -32,6 +32,9 @@ pub(crate) fn deserialize_error(tree: &Tree, at: &Path, message: &str, known: &[
                 _ => at.clone(),
             };
             candidates.extend(known);
+            if candidates.contains(&distribution_files::INLINE) {
+                candidates.push(distribution_files::FILE);
+            }
             unknown_key(tree, &table, name, &candidates)
         }
         Problem::MissingKey(key) => missing_key(tree, at, key),

@@ -86,7 +86,7 @@ pub(crate) fn absolute_arrivals(site: Site) -> Finding {
         .label("the workload starts here")
 }
 
-pub(crate) fn too_many_arrivals(site: Site, limit: usize, in_matrix: bool) -> Finding {
+pub(crate) fn too_many_lines(site: Site, limit: usize, in_matrix: bool) -> Finding {
     let scope = if in_matrix { " for a matrix of this size" } else { "" };
     Finding::error(site, format!("this file exceeds the limit of {limit} lines{scope}"))
         .help("use a shorter part of the recording")

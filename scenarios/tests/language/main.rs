@@ -2,6 +2,7 @@
 
 mod broken;
 mod catalog;
+mod distribution_files;
 mod generated;
 mod input_files;
 mod library;

@@ -1,4 +1,4 @@
-//! Fuzzes overrides and arrivals files. Every input must either load or give an error with a source
+//! Fuzzes overrides and data files. Every input must either load or give an error with a source
 //! location.
 
 use proptest::prelude::*;
@@ -6,6 +6,7 @@ use proptest::sample::{Index, select};
 use proptest::test_runner::{Config, RngSeed, TestRunner};
 use rehearsal_scenarios::{Loaded, Report};
 
+use crate::distribution_files;
 use crate::input_files::{ABSOLUTE, RELATIVE, arrivals};
 use crate::quantities::{SPELLINGS, set};
 
@@ -48,4 +49,12 @@ fn mutated_overrides_do_not_panic() {
 fn mutated_arrivals_do_not_panic() {
     let files = RELATIVE.iter().chain(ABSOLUTE).map(ToString::to_string);
     mutate(files.collect(), 20_000, |csv| arrivals(csv));
+}
+
+#[test]
+#[ignore = "full tier"]
+fn mutated_distribution_files_do_not_panic() {
+    let files = distribution_files::CSV.iter().chain(&distribution_files::HISTOGRAMS);
+    let load = |file: &str| distribution_files::with_file(file, "");
+    mutate(files.map(ToString::to_string).collect(), 1_500, load);
 }

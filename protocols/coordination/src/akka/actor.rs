@@ -129,7 +129,8 @@ impl Actor {
         {
             self.state = State::Processing(envelope);
             fx.emit(Event::Received(envelope));
-            fx.arm(Timer::Processed, fx.config().processing_time);
+            let delay = fx.config().processing_time.next(fx);
+            fx.arm(Timer::Processed, delay);
         }
         fx.gauge("mailbox", self.mailbox.len() as i64);
         fx.series_max_level(

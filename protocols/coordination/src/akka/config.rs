@@ -2,9 +2,11 @@
 
 use rehearsal_protocols_common::detector::Detector;
 use rehearsal_protocols_common::limits;
+use rehearsal_protocols_common::processing_time::ProcessingTime;
+use rehearsal_sim::distribution::Distribution;
 use rehearsal_sim::protocol::{self, ConfigDiagnostic};
 use rehearsal_sim::random::{Probability, Stream};
-use rehearsal_sim::time::{LocalTime, Span, SpanRange};
+use rehearsal_sim::time::{LocalTime, Span};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -80,7 +82,8 @@ pub(crate) struct Config {
     #[schemars(extend("x-shortest" = "1ms"))]
     pub(super) ask_timeout: Span,
     /// The time that the actor needs for one message.
-    pub(super) processing_time: SpanRange,
+    #[schemars(with = "Distribution")]
+    pub(super) processing_time: ProcessingTime,
     /// Probability that the actor throws an exception while it handles a message.
     pub(super) failure_rate: Probability,
 }
@@ -234,7 +237,7 @@ impl protocol::Config for Config {
             ("auto-down-unreachable-after", self.auto_down_unreachable_after),
             ("down-removal-margin", self.down_removal_margin.unwrap_or_default()),
             ("acceptable-heartbeat-pause", self.acceptable_heartbeat_pause),
-            ("processing-time", self.processing_time.hi),
+            ("processing-time", self.processing_time.longest()),
         ];
         let mut remarks = duration_limits::review(&periods, &delays);
         let (backoff, backoff_range) = match self.min_backoff == Config::default().min_backoff {

@@ -1,9 +1,11 @@
 //! The `[message-queue]` table.
 
 use rehearsal_protocols_common::limits;
+use rehearsal_protocols_common::processing_time::ProcessingTime;
+use rehearsal_sim::distribution::Distribution;
 use rehearsal_sim::protocol::{self, ConfigDiagnostic};
 use rehearsal_sim::random::{Probability, Stream};
-use rehearsal_sim::time::{Span, SpanRange};
+use rehearsal_sim::time::Span;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, de};
 
@@ -29,7 +31,8 @@ pub(crate) struct Config {
     #[schemars(extend("x-shortest" = "1ms"))]
     pub(super) poll_interval: Span,
     /// The time that a consumer needs for one message.
-    pub(super) processing_time: SpanRange,
+    #[schemars(with = "Distribution")]
+    pub(super) processing_time: ProcessingTime,
     /// The fraction of messages whose processing always fails.
     pub(super) poison: Probability,
 }

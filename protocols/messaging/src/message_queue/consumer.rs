@@ -98,7 +98,8 @@ impl Consumer {
         fx.disarm(Timer::Poll(broker));
         mutant!(fx, Bug::DeleteOnReceipt, (), self.delete(broker, item, fx));
         if self.received.is_empty() {
-            fx.arm(Timer::Processed, fx.config().processing_time);
+            let delay = fx.config().processing_time.next(fx);
+            fx.arm(Timer::Processed, delay);
         }
         self.received.push_back((broker, item));
     }
@@ -117,7 +118,8 @@ impl Consumer {
             self.poll(broker, fx);
         }
         if !self.received.is_empty() {
-            fx.arm(Timer::Processed, fx.config().processing_time);
+            let delay = fx.config().processing_time.next(fx);
+            fx.arm(Timer::Processed, delay);
         }
     }
 

@@ -141,7 +141,7 @@ impl Monitor<Event> for Delivery {
 
 /// Whether visible messages were waiting at the end, for longer than a working consumer would leave them.
 pub(super) fn has_stalled(config: &Config, run: &Assessment) -> bool {
-    let allowance = config.processing_time.hi + config.poll_interval + Span::secs(1);
+    let allowance = config.processing_time.longest() + config.poll_interval + Span::secs(1);
     let waited = |metric| Span(run.metric(metric).unsigned_abs());
     waited(UNDELIVERED) > allowance || waited(UNPROCESSED) > allowance + config.visibility_timeout
 }

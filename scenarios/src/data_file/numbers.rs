@@ -3,7 +3,7 @@
 const SEPARATORS: [char; 7] = ['.', ',', ' ', '\'', '\u{2019}', '\u{a0}', '\u{202f}'];
 
 /// The decimal mark that a cell implies: a comma for `0,25` or `1.234.567`, and none for `1,234`.
-pub(super) fn implied_mark(cell: &str) -> Option<char> {
+pub(crate) fn implied_mark(cell: &str) -> Option<char> {
     match (with_mark(cell, '.'), with_mark(cell, ',')) {
         (Some(_), None) => Some('.'),
         (None, Some(_)) => Some(','),
@@ -13,7 +13,7 @@ pub(super) fn implied_mark(cell: &str) -> Option<char> {
 
 /// Normalizes the number at the start of a cell, so that it has a decimal point and no thousands
 /// separators. `mark` is the column's decimal mark, if any cell implies one.
-pub(super) fn normalize(cell: &str, mark: Option<char>, delimiter: u8) -> Result<String, String> {
+pub(crate) fn normalize(cell: &str, mark: Option<char>, delimiter: u8) -> Result<String, String> {
     // Assume a decimal point only if the delimiter is not a semicolon. Spreadsheets use semicolons
     // in the locales where 1.234 means 1234.
     let default = (delimiter != b';' && !cell.contains(',')).then_some('.');
