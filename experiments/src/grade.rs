@@ -30,6 +30,25 @@ impl Grade {
     pub fn new(verdict: RunVerdict, feedback: impl Into<String>) -> Grade {
         Grade { verdict, feedback: feedback.into(), counterexample: None }
     }
+
+    /// Whether an answer was missing or invalid, so that nothing ran.
+    pub fn is_rejected(&self, task: &Task) -> bool {
+        self.verdict == RunVerdict::Fail
+            && self.counterexample.is_none()
+            && !matches!(task.kind, Kind::Program)
+    }
+
+    /// The text for the student. It ends with the task's hint if a valid answer is wrong.
+    pub fn feedback_with_hint(&self, task: &Task) -> String {
+        let text = self.feedback.trim_end();
+        match (&task.hint, self.verdict) {
+            (Some(hint), RunVerdict::Fail) if !self.is_rejected(task) => {
+                format!("{text}\nhint: {hint}")
+            }
+            (_, RunVerdict::Inconclusive) => format!("could not be graded: {text}"),
+            _ => text.to_owned(),
+        }
+    }
 }
 
 /// Grades an answer. For a programming task, `answer` is unused: the caller binds the student's

@@ -87,7 +87,7 @@ pub mod exec;
 #[cfg(feature = "full")]
 #[doc(hidden)]
 pub mod files;
-#[cfg(feature = "full")]
+#[cfg(feature = "grade")]
 #[doc(hidden)]
 pub mod grade;
 #[cfg(feature = "full")]

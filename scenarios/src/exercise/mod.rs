@@ -79,12 +79,15 @@ const FILES: &[(&str, &str)] = bundled![
     "quorums.toml",
     "broadcast-lab.toml",
     "broadcast_starter.go",
+    "broadcast_starter.js",
     "broadcast_starter.py",
     "register-lab.toml",
     "register_starter.go",
+    "register_starter.js",
     "register_starter.py",
     "raft-lab.toml",
     "raft_starter.go",
+    "raft_starter.js",
     "raft_starter.py"
 ];
 

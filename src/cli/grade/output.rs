@@ -42,29 +42,15 @@ fn score((task, grade): (&Task, &Grade)) -> u64 {
     if grade.verdict == RunVerdict::Pass { task.points.into() } else { 0 }
 }
 
-/// Whether an answer was missing or invalid, so that nothing ran.
-fn is_rejected(task: &Task, grade: &Grade) -> bool {
-    grade.verdict == RunVerdict::Fail
-        && grade.counterexample.is_none()
-        && !matches!(task.kind, Kind::Program)
-}
-
-fn feedback(task: &Task, grade: &Grade) -> String {
-    let text = grade.feedback.trim_end();
-    match (&task.hint, grade.verdict) {
-        (Some(hint), RunVerdict::Fail) if !is_rejected(task, grade) => {
-            format!("{text}\nhint: {hint}")
-        }
-        (_, RunVerdict::Inconclusive) => format!("could not be graded: {text}"),
-        _ => text.to_owned(),
-    }
-}
-
 /// The feedback with its counterexample, for readers who have no access to the feedback folder.
 fn full_feedback(task: &Task, grade: &Grade) -> String {
-    format!("{}\n\n{}", feedback(task, grade), grade.counterexample.as_deref().unwrap_or_default())
-        .trim_end()
-        .to_owned()
+    format!(
+        "{}\n\n{}",
+        grade.feedback_with_hint(task),
+        grade.counterexample.as_deref().unwrap_or_default()
+    )
+    .trim_end()
+    .to_owned()
 }
 
 impl Sheet<'_> {
@@ -97,7 +83,7 @@ impl Sheet<'_> {
                 notes.push(line);
             }
         }
-        let rejected = self.tasks().filter(|(task, grade)| is_rejected(task, grade));
+        let rejected = self.tasks().filter(|(task, grade)| grade.is_rejected(task));
         let rejected: Vec<&str> = rejected.map(|(task, _)| task.id.as_str()).collect();
         if !rejected.is_empty() {
             notes.push(format!("no valid answer to {}", rejected.join(", ")));
@@ -139,7 +125,7 @@ impl Sheet<'_> {
             // answer.
             let is_hidden = matches!(task.kind, Kind::Predict(..))
                 && grade.verdict != RunVerdict::Inconclusive
-                && !is_rejected(task, grade);
+                && !grade.is_rejected(task);
             let visibility = if is_hidden { "after_published" } else { "visible" };
             json!({
                 "name": task.id, "score": score((task, grade)), "max_score": task.points, "status": status,
@@ -183,7 +169,8 @@ impl Sheet<'_> {
                 task.points
             );
             out.extend(
-                feedback(task, grade)
+                grade
+                    .feedback_with_hint(task)
                     .lines()
                     .map(|line| format!("      {}\n", console::escape_controls(line))),
             );
@@ -280,7 +267,7 @@ pub(super) fn json(sheets: &[Sheet<'_>], skipped: &[String]) -> String {
                 .map(|_| sheet.counterexample(task).display().to_string());
             json!({
                 "id": task.id, "verdict": grade.verdict, "score": score((task, grade)), "max_score": task.points,
-                "feedback": feedback(task, grade), "counterexample": file,
+                "feedback": grade.feedback_with_hint(task), "counterexample": file,
             })
         };
         let ([score, max], tasks) = (sheet.total(), sheet.tasks().map(task).collect::<Value>());
