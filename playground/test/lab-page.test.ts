@@ -63,7 +63,9 @@ function isolation(labs: LabPage): void {
     await labs.run("loss");
     assert.match(await labs.text("#log"), /^ +\d\.\d{3} s {2}n\d {2}<b>7<\/b>$/);
     const report = await (await labs.page.$("#report iframe"))!.contentFrame();
-    await report.waitForSelector("#replay svg");
+    const isDrawn = (): Promise<boolean> => report.evaluate(() => document.querySelector("#replay svg *") !== null);
+    for (let tries = 0; tries < 300 && !(await isDrawn()); tries++) await sleep(100);
+    assert.ok(await isDrawn(), "the replay runs in its frame");
   });
 }
 

@@ -12,6 +12,15 @@ const counted = (count: number, noun: string): string => `${count} ${noun}${coun
 const describe = (size: Size): string => [counted(size.servers, "server"), counted(size.faults, "fault"), counted(size.operations, "operation")].join(", ");
 const setStatus = (text: string): void => void (byId("status").textContent = text);
 
+/** Moves a report's replay below its verdict, and shrinks the report to fit beside the editor. */
+function withReplayFirst(html: string): string {
+  const page = new DOMParser().parseFromString(html, "text/html");
+  const replay = page.getElementById("replay");
+  if (replay) page.querySelector("main header")?.after(replay);
+  page.head.append(Object.assign(page.createElement("style"), { textContent: "body { font-size: 15px; } main { padding-top: .5rem; } h1, #replay > h2 { display: none; } #replay { margin-top: .8rem; }" }));
+  return `<!doctype html>${page.documentElement.outerHTML}`;
+}
+
 export function showPane(pane: "tasks" | "run"): void {
   for (const name of ["tasks", "run"]) {
     byId(`${name}-pane`).hidden = name !== pane;
@@ -97,7 +106,7 @@ export class Actions {
     const hadFocus = byId("tasks-pane").contains(document.activeElement);
     showPane("run");
     if (hadFocus) byId("show-run").focus();
-    byId("report").replaceChildren(Object.assign(sandboxedFrame({ html }), { title: "Report and replay", allow: "fullscreen *" }));
+    byId("report").replaceChildren(Object.assign(sandboxedFrame({ html: withReplayFirst(html) }), { title: "Report and replay", allow: "fullscreen *" }));
     return `${name}: ${verdict}, digest ${digest}`;
   }
 
