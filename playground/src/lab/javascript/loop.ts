@@ -7,12 +7,12 @@ type Callback = (...args: unknown[]) => void;
 /** Thrown through the launcher when it reads stdin and no input is ready. */
 const WOULD_BLOCK = Symbol("would block");
 
-const scheduler = Reflect.get(globalThis, "scheduler") as { postTask(task: () => void, options: { priority: string }): Promise<void> } | undefined;
+const scheduler = Reflect.get(globalThis, "scheduler") as { postTask(task: () => void): Promise<void> } | undefined;
 const realTimeout = globalThis.setTimeout.bind(globalThis);
 
 /** Resolves after all pending promise callbacks have run. */
-function nextTask(priority = "user-visible"): Promise<void> {
-  return new Promise((resolve) => (scheduler ? void scheduler.postTask(resolve, { priority }) : realTimeout(resolve)));
+function nextTask(): Promise<void> {
+  return new Promise((resolve) => (scheduler ? void scheduler.postTask(resolve) : realTimeout(resolve)));
 }
 
 class Immediate {
@@ -67,13 +67,14 @@ export class Loop {
       const { length } = this.immediates;
       if (!this.attempt(next.run)) {
         this.immediates.length = length;
-        await nextTask("background"); // The browser reports unhandled rejections in a task of its own.
         await this.pipes.awaitInput();
         this.isRepeating = true;
         this.attempt(next.run);
       }
       do {
         for (let tick; (tick = this.ticks.shift()); ) this.attempt(tick);
+        // The browser reports an unhandled rejection in a task that it queues behind the first of these.
+        await nextTask();
         await nextTask();
       } while (this.ticks.length > 0);
     }

@@ -14,6 +14,7 @@ import signal
 import socket
 import subprocess
 import sys
+import time
 from typing import Any, NoReturn
 
 PROGRAM = "/lab/node.py"
@@ -65,14 +66,22 @@ class SilentSocket(io.FileIO):
         return len(data)
 
 
+def with_nanoseconds(clock: Any) -> Any:
+    """asyncio runs a timer early by up to the clock's resolution, which is coarser in a browser."""
+    clock.resolution = 1e-9
+    return clock
+
+
 def fill_gaps() -> None:
     blocking: dict[int, bool] = {}
+    clock_info = time.get_clock_info
     replacements: list[tuple[object, str, object]] = [
         (os, "fork", lambda: 0),  # This copy of the memory already is the child.
         (os, "pipe", lambda: (os.open(os.devnull, os.O_RDONLY), os.open(os.devnull, os.O_WRONLY))),
         (os, "get_blocking", lambda fd: blocking.get(fd, True)),
         (os, "set_blocking", blocking.__setitem__),
         (signal, "pthread_sigmask", lambda *_: set()),
+        (time, "get_clock_info", lambda name: with_nanoseconds(clock_info(name))),
         (socket, "socketpair", lambda: (SilentSocket(), SilentSocket())),
         (subprocess.Popen, "__init__", lambda *_, **__: refuse("starts other processes")),
         # The launcher reports these as not repeatable, but only if they exist.
