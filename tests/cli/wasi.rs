@@ -55,7 +55,7 @@ fn run_trap(dir: &TestDir, module: &[u8], name: &str, flags: &str) -> CommandOut
     let name = format!("{name:16}");
     dir.write("node.wasm", [&module[..at], name.as_bytes(), &module[at + name.len()..]].concat());
     dir.write("echo.toml", ECHO);
-    dir.run_line(&format!("run echo.toml --bin node.wasm --json --no-trace {flags}"))
+    dir.run_line(format!("run echo.toml --bin node.wasm --json --no-trace {flags}").trim_end())
 }
 
 #[test]

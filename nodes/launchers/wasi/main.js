@@ -46,7 +46,8 @@ function writeAll(text) {
 /** @param {Shared} shared @param {number} slot */
 function spawn(shared, slot) {
   shared.slots[slot] = SLOT.running;
-  const options = { eval: true, workerData: { shared, slot }, resourceLimits: { stackSizeMb: 64 } };
+  // Without its own streams, a worker opens `process.stdout`, which makes the pipe non-blocking.
+  const options = { eval: true, stdout: true, stderr: true, workerData: { shared, slot }, resourceLimits: { stackSizeMb: 64 } };
   return new Worker(shared.sources["./boot.js"], options);
 }
 

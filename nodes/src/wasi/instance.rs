@@ -63,6 +63,7 @@ impl Instance {
         self.crash.clear();
         let result = self.collect(step, &mut running, limit).map_err(|failure| match failure {
             Failure::Hung(text) => self.spinning(&text),
+            Failure::Exited(text) => Failure::Exited(format!("stopped, because Node.js {text}")),
             other => other,
         })?;
         *process = Some(running);
