@@ -22,10 +22,15 @@ pub fn run(loaded: &Loaded, seed: u64) -> RunSummary {
     (loaded.entry.run)(&plan, seed, &RunOptions::QUIET).head
 }
 
+/// Loads a scenario's text, or returns the error message.
+pub fn parse(family: &[Entry], text: &str) -> Result<Loaded, String> {
+    let loaded = load_text(text.as_bytes(), &Request::of("test.toml"), family);
+    loaded.map_err(|report| report.render(false))
+}
+
 /// Runs seed 1 of a scenario's text, or returns the error message.
 pub fn run_text(family: &[Entry], text: &str) -> Result<RunSummary, String> {
-    let loaded = load_text(text.as_bytes(), &Request::of("test.toml"), family);
-    Ok(run(&loaded.map_err(|report| report.render(false))?, 1))
+    Ok(run(&parse(family, text)?, 1))
 }
 
 /// Runs each protocol's `explore` scenario with a crash and a restart. Each run must make progress

@@ -250,9 +250,9 @@ fn missing_features_are_not_reported_as_typos() {
     for (protocol, setting, cause) in [
         ("services", "client.max_connections=10", "needs a connection pool"),
         ("services", "graph.a.calls=[{to='a',max_connections=10}]", "needs a connection pool"),
-        ("services", "client.policy=least_request", "use \"power_of_d\""),
-        ("services", "graph.a.autoscale={max=4}", "is not modelled"),
-        ("services", "graph.a.cache.warm=true", "always starts empty"),
+        ("services", "client.policy=least_request", "set `least_request = {}`"),
+        ("services", "graph.a.autoscale={max=4}", "named `autoscaler`"),
+        ("services", "graph.a.cache.warm=true", "set `cache.warm_keys`"),
         ("load-balancing", "policy=least_request", "use \"power_of_d\""),
         ("load-balancing", "autoscale=true", "is not modelled"),
     ] {

@@ -1,11 +1,14 @@
-//! A count-based circuit breaker, as in Resilience4j 2.4.
+//! A circuit breaker for failed and slow calls, as in Resilience4j 2.4.
 
 use std::collections::VecDeque;
 
-use rehearsal_sim::time::LocalTime;
+use rehearsal_sim::time::{LocalTime, Span};
 
 use super::after;
-use super::config::CircuitBreaker;
+use super::config::{CircuitBreaker, WindowType};
+
+/// The numbers of all attempts, of failed ones and of slow ones.
+type Counts = [u32; 3];
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 enum State {
@@ -22,9 +25,9 @@ enum State {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Breaker {
     state: State,
-    /// Whether each recent attempt failed.
-    window: VecDeque<bool>,
-    failures: u32,
+    /// A bucket for each recent attempt or second, with its number.
+    window: VecDeque<(u64, Counts)>,
+    totals: Counts,
 }
 
 impl Breaker {
@@ -33,7 +36,7 @@ impl Breaker {
     }
 
     pub(super) fn allows(&mut self, config: &CircuitBreaker, now: LocalTime) -> bool {
-        if matches!(self.state, State::Open { until } if until <= now) {
+        if matches!(self.state, State::Open { until } if until < now) {
             let permits = config.permitted_number_of_calls_in_half_open_state;
             self.enter(State::HalfOpen { permits });
         }
@@ -47,6 +50,13 @@ impl Breaker {
         }
     }
 
+    /// Returns the permit of an attempt that was not sent after all.
+    pub(super) fn release(&mut self) {
+        if let State::HalfOpen { permits } = &mut self.state {
+            *permits += 1;
+        }
+    }
+
     /// Records an attempt's outcome in the breaker's current state, even if the attempt began in an
     /// earlier state. If the breaker opens as a result, returns the time until which it stays open.
     pub(super) fn record(
@@ -54,22 +64,32 @@ impl Breaker {
         config: &CircuitBreaker,
         now: LocalTime,
         has_failed: bool,
+        duration: Span,
     ) -> Option<LocalTime> {
-        let size = match self.state {
-            State::Closed => config.sliding_window_size,
-            State::HalfOpen { .. } => config.permitted_number_of_calls_in_half_open_state,
+        let (size, unit) = match self.state {
+            State::Closed => (config.sliding_window_size, config.sliding_window_type),
+            State::HalfOpen { .. } => {
+                (config.permitted_number_of_calls_in_half_open_state, WindowType::CountBased)
+            }
             State::Open { .. } => return None,
         };
-        if self.window.len() == size as usize {
-            self.failures -= u32::from(self.window.pop_front() == Some(true));
-        }
-        self.window.push_back(has_failed);
-        self.failures += u32::from(has_failed);
-        let calls = self.window.len() as u32;
-        if calls < size.min(config.minimum_number_of_calls) {
+        let (position, minimum) = match unit {
+            WindowType::CountBased => {
+                let next = self.window.back().map_or(0, |(last, _)| last + 1);
+                (next, size.min(config.minimum_number_of_calls))
+            }
+            WindowType::TimeBased => (now.0 / Span::secs(1).0, config.minimum_number_of_calls),
+        };
+        let is_slow = config.slow_after().is_some_and(|threshold| duration > threshold);
+        self.slide(position, size, [1, has_failed.into(), is_slow.into()]);
+        let [calls, failed, slow] = self.totals.map(u64::from);
+        if calls < minimum.into() {
             return None;
         }
-        if self.failures * 100 >= config.failure_rate_threshold * calls {
+        let reaches = |count: u64, percent: u32| count * 100 >= u64::from(percent) * calls;
+        if reaches(failed, config.failure_rate_threshold)
+            || reaches(slow, config.slow_call_rate_threshold.unwrap_or(100))
+        {
             let until = after(now, config.wait_duration_in_open_state);
             self.enter(State::Open { until });
             return Some(until);
@@ -78,6 +98,23 @@ impl Breaker {
             self.enter(State::Closed);
         }
         None
+    }
+
+    /// Adds counts at a position, and drops the buckets that are `size` or more positions older.
+    fn slide(&mut self, position: u64, size: u32, counts: Counts) {
+        while let Some(&(oldest, expired)) = self.window.front()
+            && oldest + u64::from(size) <= position
+        {
+            self.window.pop_front();
+            self.totals.iter_mut().zip(expired).for_each(|(total, count)| *total -= count);
+        }
+        let add =
+            |sums: &mut Counts| sums.iter_mut().zip(counts).for_each(|(sum, count)| *sum += count);
+        add(&mut self.totals);
+        match self.window.back_mut().filter(|(newest, _)| *newest == position) {
+            Some((_, bucket)) => add(bucket),
+            None => self.window.push_back((position, counts)),
+        }
     }
 
     fn enter(&mut self, state: State) {
@@ -91,7 +128,7 @@ mod tests {
 
     /// The number of failures after which the breaker opens.
     fn failures_to_open(breaker: &mut Breaker, config: &CircuitBreaker) -> Option<u32> {
-        (1..2000).find(|_| breaker.record(config, LocalTime(0), true).is_some())
+        (1..2000).find(|_| breaker.record(config, LocalTime(0), true, Span::ZERO).is_some())
     }
 
     #[test]
@@ -115,8 +152,76 @@ mod tests {
         let config = CircuitBreaker { sliding_window_size: 1000, ..CircuitBreaker::default() };
         for (successes, failures) in [(200, 200), (3000, 500)] {
             let mut breaker = Breaker::default();
-            assert!((0..successes).all(|_| breaker.record(&config, LocalTime(0), false).is_none()));
+            assert!(
+                (0..successes)
+                    .all(|_| breaker.record(&config, LocalTime(0), false, Span::ZERO).is_none())
+            );
             assert_eq!(failures_to_open(&mut breaker, &config), Some(failures));
+        }
+    }
+
+    /// Replays one line of the recording. Returns the number of state changes, or the first event
+    /// that differs from Resilience4j's.
+    fn replay(line: &str, change: impl Fn(&mut CircuitBreaker)) -> Result<usize, String> {
+        let (settings, events) = line.split_once(' ').unwrap();
+        let mut config = serde_json::from_str(settings).unwrap();
+        change(&mut config);
+        let (mut breaker, mut states) = (Breaker::default(), vec!["C"]);
+        let millis = |text: &str| Span::millis(text.parse().unwrap());
+        for event in events.split(' ') {
+            let [time, action, expected] = event.split(':').collect::<Vec<_>>()[..] else {
+                panic!("{event}")
+            };
+            let now = LocalTime(millis(time).0);
+            match action.split_at(1) {
+                (sign, "") if breaker.allows(&config, now) != (sign == "+") => {
+                    return Err(format!("{settings}: {event}"));
+                }
+                ("+", _) => breaker.acquire(),
+                ("-", _) => {}
+                (outcome, duration) => {
+                    breaker.record(&config, now, outcome == "f", millis(duration));
+                }
+            }
+            states.push(match breaker.state {
+                State::Closed => "C",
+                State::Open { .. } => "O",
+                State::HalfOpen { .. } => "H",
+            });
+            if states.last() != Some(&expected) {
+                return Err(format!("{settings}: {event}"));
+            }
+        }
+        states.dedup();
+        Ok(states.len() - 1)
+    }
+
+    const RECORDING: &str = include_str!("../../tests/golden/resilience4j-2.4.0/calls.txt");
+
+    #[test]
+    fn every_state_change_matches_resilience4j() {
+        let changes: usize = RECORDING.lines().map(|line| replay(line, |_| ()).unwrap()).sum();
+        assert!(changes > 1000, "{changes}");
+    }
+
+    #[test]
+    fn the_recording_rejects_wrong_breakers() {
+        let wrong: [fn(&mut CircuitBreaker); 7] = [
+            // Slow calls are ignored.
+            |config| config.slow_call_duration_threshold = Some(Span::secs(1000)),
+            // A call is slow exactly at the threshold.
+            |config| {
+                config.slow_call_duration_threshold = config.slow_after().map(|at| at - Span(1))
+            },
+            // The open state ends exactly after the wait.
+            |config| config.wait_duration_in_open_state.0 -= 1,
+            |config| config.sliding_window_type = WindowType::CountBased,
+            |config| config.sliding_window_size += 1,
+            |config| config.minimum_number_of_calls += 1,
+            |config| config.failure_rate_threshold += 1,
+        ];
+        for (index, change) in wrong.into_iter().enumerate() {
+            assert!(RECORDING.lines().any(|line| replay(line, change).is_err()), "{index}");
         }
     }
 }

@@ -3,7 +3,8 @@
 use rehearsal_sim::bug::{BugInfo, PlantedBug};
 
 use super::invariants::{
-    BREAKER, CASCADES, FRESHNESS, LEASES, OPTIMISTIC, OVERLOAD, QUORUM, REGULAR,
+    BREAKER, CASCADES, EJECTION, FRESHNESS, LEASES, OPTIMISTIC, OVERLOAD, POOL, QUORUM, REGULAR,
+    ROLLOUT,
 };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -16,6 +17,9 @@ pub enum Bug {
     StoreRepliesBeforeSync,
     HitExtendsTtl,
     LeaseSurvivesInvalidation,
+    PoolTimeoutFreesConnection,
+    EjectionLimitOmitsCandidate,
+    RolloutCountsStartingPods,
 }
 
 impl PlantedBug for Bug {
@@ -28,10 +32,22 @@ impl PlantedBug for Bug {
         Bug::StoreRepliesBeforeSync,
         Bug::HitExtendsTtl,
         Bug::LeaseSurvivesInvalidation,
+        Bug::PoolTimeoutFreesConnection,
+        Bug::EjectionLimitOmitsCandidate,
+        Bug::RolloutCountsStartingPods,
     ];
 
     fn info(self) -> BugInfo {
-        let (slug, sentence, source, property) = match self {
+        let (slug, sentence, source, property) = self.describe();
+        let hunt = [POOL, EJECTION, ROLLOUT].contains(&source).then_some("services/platform-swarm");
+        BugInfo { slug, id: None, sentence, source, property, hunt }
+    }
+}
+
+impl Bug {
+    /// The bug's name, description and source, and the invariant that catches it.
+    fn describe(self) -> (&'static str, &'static str, &'static str, &'static str) {
+        match self {
             Bug::RetryEarnsBudget => (
                 "retry-earns-budget",
                 "Retries add tokens to the retry budget, like new calls.",
@@ -80,7 +96,24 @@ impl PlantedBug for Bug {
                 LEASES,
                 "no_stale_fill",
             ),
-        };
-        BugInfo { slug, id: None, sentence, source, property, hunt: None }
+            Bug::PoolTimeoutFreesConnection => (
+                "pool-timeout-frees-connection",
+                "A call that times out in the pool's queue returns a connection that it never had.",
+                POOL,
+                "pool_within_size",
+            ),
+            Bug::EjectionLimitOmitsCandidate => (
+                "ejection-limit-omits-candidate",
+                "The ejection limit is checked without the replica that is about to be ejected.",
+                EJECTION,
+                "ejections_within_limit",
+            ),
+            Bug::RolloutCountsStartingPods => (
+                "rollout-counts-starting-pods",
+                "A rollout treats pods as available before they are ready.",
+                ROLLOUT,
+                "rollout_keeps_pods",
+            ),
+        }
     }
 }

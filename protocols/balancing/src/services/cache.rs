@@ -2,7 +2,7 @@
 
 use rehearsal_sim::mutant;
 use rehearsal_sim::sorted::SortedMap;
-use rehearsal_sim::time::LocalTime;
+use rehearsal_sim::time::{LocalTime, Span};
 
 use super::config::CacheConfig;
 use super::message::{Event, Value};
@@ -35,6 +35,24 @@ pub(super) enum Lookup {
 impl Cache {
     pub(super) fn len(&self) -> usize {
         self.entries.len()
+    }
+
+    /// Loads the `warm_keys` as they are at the start of a run, when every version is 0.
+    pub(super) fn warm_up(&mut self, config: &CacheConfig, service: usize, fx: &mut Fx<'_>) {
+        if config.warm_keys == 0 {
+            return;
+        }
+        let graph = &fx.config().graph;
+        let shards =
+            Vec::from_iter(graph.backing_store(service).into_iter().flat_map(|at| graph.nodes(at)));
+        // Low keys are the most popular in a skewed workload, so they count as the most recent.
+        for key in (0..config.warm_keys as usize).rev() {
+            let store = key.checked_rem(shards.len()).map(|shard| shards[shard]);
+            let value = store.map(|store| Value { store, version: 0, is_cached: true });
+            let ttl = uniform(config.ttl.lo, config.ttl.hi, fx);
+            self.insert(key as u64, value, after(fx.now(), uniform(Span::ZERO, ttl, fx)));
+        }
+        fx.emit(Event::CacheWarmed { expires: after(fx.now(), config.ttl.hi) });
     }
 
     pub(super) fn lookup(

@@ -25,7 +25,7 @@ impl Client {
                 fx.series_max(&n.to_string().into(), "observed_latency_ns", latency);
             }
         }
-        Client { caller: Caller::new(None, fx), slowest: Span::ZERO }
+        Client { caller: Caller::new(None, fx.incarnation(), fx), slowest: Span::ZERO }
     }
 
     pub(super) fn step(&mut self, input: Input<Services>, fx: &mut Fx<'_>) {

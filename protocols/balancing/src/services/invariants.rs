@@ -21,6 +21,10 @@ pub(super) const FRESHNESS: &str = "RFC 9111, HTTP Caching, section 4.2";
 pub(super) const LEASES: &str =
     "Nishtala et al., Scaling Memcache at Facebook, 2013, section 3.2.1";
 
+pub(super) const POOL: &str = "HikariCP 6.3, maximumPoolSize";
+pub(super) const EJECTION: &str = "Envoy 1.32, OutlierDetection.max_ejection_percent";
+pub(super) const ROLLOUT: &str = "Kubernetes 1.31, RollingUpdateDeployment.maxUnavailable";
+
 pub(super) fn register(checks: &mut Checks<Services>) {
     macro_rules! add {
         ($check:ident, $source:ident, $sentence:literal) => {
@@ -41,6 +45,9 @@ pub(super) fn register(checks: &mut Checks<Services>) {
         LEASES,
         "With leases, a fetch that an invalidation overtook is not cached."
     );
+    add!(pool_within_size, POOL, "A pool never has more attempts in flight than connections.");
+    add!(ejections_within_limit, EJECTION, "An ejection never exceeds `max_ejection_percent`.");
+    add!(rollout_keeps_pods, ROLLOUT, "A rollout never deletes pods beyond `max_unavailable`.");
 }
 
 /// An invariant's state, indexed by node and by `K`, which is an edge index or a data key.
@@ -174,18 +181,24 @@ fn uncached_reads_fresh(reads: &mut Reads, note: &ObservedEvent<'_, Event>) -> C
     Checked::Skipped
 }
 
+/// The end of each entry's life. `None` stands for the keys with which a cache started.
 fn cache_respects_ttl(
-    expiry: &mut PerNode<u64, (LocalTime, EventRef)>,
+    expiry: &mut PerNode<Option<u64>, (LocalTime, EventRef)>,
     note: &ObservedEvent<'_, Event>,
 ) -> Checked {
     let ObservedEvent { node, event, .. } = *note;
     match *event {
         Event::CacheFilled { key, expires: end, .. } | Event::Invalidated { key, at: end } => {
-            expiry.insert((node, key), (end, note.reference()));
+            expiry.insert((node, Some(key)), (end, note.reference()));
+            Checked::Skipped
+        }
+        Event::CacheWarmed { expires } => {
+            expiry.insert((node, None), (expires, note.reference()));
             Checked::Skipped
         }
         Event::CacheHit { key, at } => {
-            let (end, ended) = expiry[&(node, key)];
+            let (end, ended) =
+                *expiry.get(&(node, Some(key))).unwrap_or_else(|| &expiry[&(node, None)]);
             holds!(
                 at < end,
                 "{node:?} served key {key} from an entry that expired {} earlier",
@@ -219,4 +232,36 @@ fn no_stale_fill(
         _ => {}
     }
     Checked::Skipped
+}
+
+fn pool_within_size(in_use: &mut PerNode<usize, u32>, note: &ObservedEvent<'_, Event>) -> Checked {
+    let ObservedEvent { node, event, .. } = *note;
+    match *event {
+        Event::Restarted => in_use.retain(|(of, _), _| *of != node),
+        Event::Returned { callee } => *in_use.entry((node, callee)).or_default() -= 1,
+        Event::Borrowed { callee, size } => {
+            let count = in_use.entry((node, callee)).or_default();
+            *count += 1;
+            return holds!(*count <= size, "{node:?} uses {count} connections of a pool of {size}");
+        }
+        _ => {}
+    }
+    Checked::Skipped
+}
+
+fn ejections_within_limit((): &mut (), note: &ObservedEvent<'_, Event>) -> Checked {
+    let ObservedEvent { node, event, .. } = *note;
+    let Event::Ejected { ejected, hosts, max_percent, always_one } = *event else {
+        return Checked::Skipped;
+    };
+    let limit = (hosts * max_percent / 100).max(always_one.into());
+    holds!(
+        ejected <= limit,
+        "{node:?} has ejected {ejected} of {hosts} replicas; its limit is {limit}"
+    )
+}
+
+fn rollout_keeps_pods((): &mut (), note: &ObservedEvent<'_, Event>) -> Checked {
+    let Event::RolledForward { ready, minimum } = *note.event else { return Checked::Skipped };
+    holds!(ready >= minimum, "a rollout left {ready} ready pods, but must keep {minimum}")
 }

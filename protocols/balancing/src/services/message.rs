@@ -1,10 +1,13 @@
 //! Messages, timers and events.
 
+use std::sync::Arc;
+
 use rehearsal_sim::kinds;
 use rehearsal_sim::protocol::{self, NodeId};
 use rehearsal_sim::time::{LocalTime, Span};
 
 use super::config::RetryBudget;
+use super::kubernetes::{PodSpec, PodStatus};
 use super::operation::Operation;
 use super::timing::Timing;
 
@@ -31,8 +34,40 @@ pub enum Message {
     Load {
         requests: u32,
     },
+    /// Opens a connection. The replica responds with `Accept` or `Refuse`.
+    Connect,
+    Accept,
+    Refuse,
+    /// Asks a node to run a pod, or to delete it.
+    Pod {
+        version: u64,
+        spec: PodSpec,
+    },
+    PodStatus(PodStatus),
+    /// Asks the control plane for the endpoints of a service.
+    Watch {
+        service: usize,
+    },
+    /// Whether each node of a service has a ready pod.
+    Endpoints {
+        service: usize,
+        version: u64,
+        ready: Arc<[bool]>,
+    },
 }
-kinds!(Message { Request, Response, Invalidate, Load });
+kinds!(Message {
+    Request,
+    Response,
+    Invalidate,
+    Load,
+    Connect,
+    Accept,
+    Refuse,
+    Pod,
+    PodStatus,
+    Watch,
+    Endpoints
+});
 
 impl protocol::Message for Message {
     fn size(&self) -> u32 {
@@ -92,15 +127,51 @@ pub enum Timer {
     Slowdown,
     /// The `network_time` of the attempt with this ID has passed.
     Transmit(u64),
+    /// In the pool for this callee, the waiter with this ID gives up.
+    PoolTimeout(u32, u64),
+    /// This edge's connection to this replica is requested again, or times out.
+    Connect(u32, u32),
+    /// This edge's outlier detection runs.
+    Sweep(usize),
+    /// A pod's startup ends.
+    PodReady,
+    Sigterm,
+    Sigkill,
+    /// The control plane repeats its messages about this service.
+    Resync(usize),
+    Rollout(usize),
+    /// A change of this service's endpoints has been delayed long enough.
+    Publish(usize),
+    Scrape(usize),
+    Autoscale(usize),
 }
-kinds!(Timer { Work, Timeout, Retry, Hedge, LoadReport, Slowdown, Transmit });
+kinds!(Timer {
+    Work,
+    Timeout,
+    Retry,
+    Hedge,
+    LoadReport,
+    Slowdown,
+    Transmit,
+    PoolTimeout,
+    Connect,
+    Sweep,
+    PodReady,
+    Sigterm,
+    Sigkill,
+    Resync,
+    Rollout,
+    Publish,
+    Scrape,
+    Autoscale
+});
 
 /// An event for the invariants. Times are on the emitting node's clock, and `edge` is an index into
 /// that node's configured calls.
 #[derive(Clone, Debug)]
 #[allow(private_interfaces, reason = "only the invariants read the fields")]
 pub enum Event {
-    /// The node restarted, which resets its retry budgets, circuit breakers and cache.
+    /// The node restarted or started a pod, which resets its budgets, breakers, pools and cache.
     Restarted,
     /// A new call added tokens to the edge's retry budget.
     BudgetEarned {
@@ -114,7 +185,8 @@ pub enum Event {
         edge: usize,
         until: LocalTime,
     },
-    /// An attempt was sent. Emitted only if its call has a deadline or a circuit breaker.
+    /// An attempt was sent, or began to wait for a pooled connection. Emitted only if its call has a
+    /// deadline, a circuit breaker or a pool.
     Sent {
         edge: usize,
         at: LocalTime,
@@ -158,6 +230,31 @@ pub enum Event {
         key: u64,
         value: Value,
     },
+    /// A cache started with entries, all of which expire by this time.
+    CacheWarmed {
+        expires: LocalTime,
+    },
+    /// An attempt was sent over a connection from the pool for this callee.
+    Borrowed {
+        callee: usize,
+        size: u32,
+    },
+    /// An attempt with a pooled connection ended.
+    Returned {
+        callee: usize,
+    },
+    /// A caller ejected a replica. The count includes it.
+    Ejected {
+        ejected: u32,
+        hosts: u32,
+        max_percent: u32,
+        always_one: bool,
+    },
+    /// A rollout deleted ready pods, and this many are left.
+    RolledForward {
+        ready: u32,
+        minimum: u32,
+    },
 }
 kinds!(Event {
     Restarted,
@@ -173,4 +270,9 @@ kinds!(Event {
     ReadStarted,
     ReadEnded,
     WriteAcknowledged,
+    CacheWarmed,
+    Borrowed,
+    Returned,
+    Ejected,
+    RolledForward,
 });

@@ -14,7 +14,7 @@ use super::repeats::Repeats;
 use super::store::{Record, Store};
 use super::timing::{Phase, Timing};
 use super::workers::Workers;
-use super::{Bug, Fx, Role, Services, after, fraction, occurs};
+use super::{Bug, Fx, Services, after, callers_of, fraction, occurs};
 use crate::load_balancing::Slots;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -49,7 +49,7 @@ impl Request {
 pub(super) struct Replica {
     service: usize,
     requests: Slots<Request>,
-    workers: Workers,
+    pub(super) workers: Workers,
     cache: Cache,
     store: Store,
     repeats: Repeats,
@@ -57,7 +57,7 @@ pub(super) struct Replica {
 }
 
 impl Replica {
-    pub(super) fn new(service: usize, log: Vec<Record>, fx: &mut Fx<'_>) -> Replica {
+    pub(super) fn new(service: usize, log: Vec<Record>, epoch: u64, fx: &mut Fx<'_>) -> Replica {
         let config = &fx.config().graph.services[service];
         let mut workers = Workers::new(config);
         workers.update_speed(service, fx);
@@ -66,13 +66,34 @@ impl Replica {
         }
         Replica {
             service,
-            requests: Slots::new(fx.incarnation()),
+            requests: Slots::new(epoch),
             workers,
             cache: Cache::default(),
             store: Store::new(log),
-            repeats: Repeats::new(fx.incarnation()),
-            caller: Caller::new(Some(service), fx),
+            repeats: Repeats::new(epoch),
+            caller: Caller::new(Some(service), epoch, fx),
         }
+    }
+
+    pub(super) fn warm_up(&mut self, fx: &mut Fx<'_>) {
+        if let Some(cache) = &self.config(fx).cache {
+            self.cache.warm_up(cache, self.service, fx);
+        }
+    }
+
+    pub(super) fn is_idle(&self) -> bool {
+        self.requests.count() == 0
+    }
+
+    /// Ends the process, which resets the connections of its unfinished requests.
+    pub(super) fn abort(self, fx: &mut Fx<'_>) {
+        for (_, Request { from, attempt, .. }) in self.requests.iter() {
+            fx.count("requests_dropped", 1);
+            let timing = Timing::default();
+            fx.send(*from, Message::Response { id: *attempt, status: Status::Error, timing });
+        }
+        fx.level("busy", 0);
+        fx.level("waiting", 0);
     }
 
     fn config<'a>(&self, fx: &Fx<'a>) -> &'a Service {
@@ -130,6 +151,7 @@ impl Replica {
             Input::Message { body: Message::Invalidate { key }, .. } => {
                 config.cache.iter().for_each(|cache| self.cache.invalidate(cache, key, fx));
             }
+            Input::Message { from, body: Message::Connect } => fx.send(from, Message::Accept),
             Input::Timer(Timer::Work) => self.workers.timer = None,
             Input::Timer(Timer::Slowdown) => self.workers.update_speed(self.service, fx),
             Input::Timer(Timer::LoadReport) => self.report_load(fx),
@@ -317,13 +339,7 @@ impl Replica {
     }
 
     fn report_load(&self, fx: &mut Fx<'_>) {
-        let (config, graph) = (fx.config(), &fx.config().graph);
-        let calls_us = |caller| {
-            config.edges(caller).iter().any(|edge| graph.target(edge) == Some(self.service))
-        };
-        let services = (0..graph.services.len()).filter(|service| calls_us(Some(*service)));
-        let clients = calls_us(None).then(|| fx.all(Role::Client)).into_iter().flatten();
-        for caller in services.flat_map(|service| graph.nodes(service)).chain(clients) {
+        for caller in callers_of(self.service, fx) {
             fx.send(caller, Message::Load { requests: self.requests.count() as u32 });
         }
         if let Some(interval) = self.config(fx).load_reports {

@@ -12,6 +12,8 @@ use super::config::Graph;
 pub(super) enum Phase {
     /// The time before the successful attempt was sent.
     EarlierAttempts,
+    /// The successful attempt's wait for a pooled connection.
+    Pool,
     /// An attempt's latency minus the time that the callee reported.
     Network,
     Queue,
@@ -19,8 +21,14 @@ pub(super) enum Phase {
     CoalescedFetch,
 }
 
-const LABELS: [&str; 5] =
-    ["earlier attempts and backoff", "network", "queue", "processing", "coalesced fetch"];
+const LABELS: [&str; 6] = [
+    "earlier attempts and backoff",
+    "waiting for a connection",
+    "network",
+    "queue",
+    "processing",
+    "coalesced fetch",
+];
 
 /// Nanoseconds by service and [`Phase`], in the order of first visit.
 #[derive(Clone, Default, PartialEq, Eq, Hash)]

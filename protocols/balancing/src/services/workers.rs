@@ -68,6 +68,15 @@ impl Workers {
         Some(id)
     }
 
+    pub(super) fn busy(&self) -> u32 {
+        self.busy
+    }
+
+    /// The busy time of all cores so far.
+    pub(super) fn cpu_nanos(&mut self, now: LocalTime) -> u64 {
+        self.cores.stats(now).busy
+    }
+
     pub(super) fn release(&mut self) {
         self.busy -= 1;
     }

@@ -3,3 +3,4 @@
 mod family;
 mod key_placement;
 mod load_balancing;
+mod services;

@@ -5,6 +5,7 @@ use rehearsal_sim::time::Span;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::envoy::{LeastRequest, OutlierDetection};
 use super::repeat::{MAX_REPEAT, Repeat};
 use crate::load_balancing::{Policy, ServiceTime};
 use crate::services::operation::Kind;
@@ -55,6 +56,20 @@ pub(crate) struct Edge {
     /// Load-balancing algorithm, other than `idle_queue`. Calls to a store are routed by key instead.
     /// Default "round_robin".
     pub(crate) policy: Policy,
+    /// Envoy's least-request balancing, in place of `policy`; `{}` selects its defaults. Default: none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) least_request: Option<LeastRequest>,
+    /// Envoy's ejection of failing replicas, and its panic mode. Default: none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) outlier_detection: Option<OutlierDetection>,
+    /// Open a connection before the first attempt to a replica, and after a reset. The attempts that
+    /// wait for it fail after this time, which is 5s in Envoy. Default: no connection setup.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) connect_timeout: Option<Span>,
+    /// A connection pool, from which each attempt borrows a connection before its `timeout` starts. A
+    /// node's calls to the same service share it. Default: none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) pool: Option<ConnectionPool>,
     /// Maximum outstanding attempts from one caller to one replica (a bulkhead). Further attempts
     /// fail locally. Default: unlimited.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -105,6 +120,10 @@ impl Default for Edge {
             fan_out: 1,
             quorum: None,
             policy: Policy::RoundRobin,
+            least_request: None,
+            outlier_detection: None,
+            connect_timeout: None,
+            pool: None,
             max_requests: None,
             timeout: Span::secs(1),
             deadline: None,
@@ -121,17 +140,18 @@ impl Default for Edge {
 
 impl Edge {
     pub(crate) fn balances_by_load(&self) -> bool {
-        matches!(
-            self.policy,
-            Policy::LeastConnections
-                | Policy::HaproxyLeastconn
-                | Policy::NginxLeastConn
-                | Policy::ShortestQueue
-                | Policy::PowerOfD
-                | Policy::Ewma
-                | Policy::PeakEwma
-                | Policy::HaproxyRandom
-        )
+        self.least_request.is_some()
+            || matches!(
+                self.policy,
+                Policy::LeastConnections
+                    | Policy::HaproxyLeastconn
+                    | Policy::NginxLeastConn
+                    | Policy::ShortestQueue
+                    | Policy::PowerOfD
+                    | Policy::Ewma
+                    | Policy::PeakEwma
+                    | Policy::HaproxyRandom
+            )
     }
 
     pub(crate) fn applies_to(&self, kind: Kind) -> bool {
@@ -140,12 +160,33 @@ impl Edge {
 
     /// How long calls can stay pending, or fail locally, after the callee has recovered.
     pub(super) fn longest_wait(&self) -> Span {
-        let attempt = self.timeout.0.saturating_add(self.backoff.cap().0);
+        let pool = self.pool.map_or(0, |pool| pool.connection_timeout.0);
+        let attempt = self.timeout.0.saturating_add(self.backoff.cap().0).saturating_add(pool);
         let attempts = 1 + u64::from(self.retries) + u64::from(self.hedge_after.is_some());
         let call = attempt.saturating_mul(attempts).min(self.deadline.map_or(u64::MAX, |d| d.0));
         let open = self.circuit_breaker.map(|breaker| breaker.wait_duration_in_open_state);
-        let local = open.max(self.throttling.map(|throttling| throttling.window));
+        let ejected = self.outlier_detection.map(|outliers| {
+            Span(outliers.longest_ejection().0.saturating_add(outliers.interval.0))
+        });
+        let local = open.max(self.throttling.map(|throttling| throttling.window)).max(ejected);
         Span(call.saturating_add(local.unwrap_or_default().0))
+    }
+}
+
+/// A connection pool of fixed size, with the names and defaults of HikariCP 6.3.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+pub(crate) struct ConnectionPool {
+    /// Connections per calling node. Default 10.
+    #[schemars(range(min = 1, max = 1_000_000))]
+    pub(crate) maximum_pool_size: u32,
+    /// Longest wait for a connection: at least 250ms, or 0s for no limit. Default 30s.
+    pub(crate) connection_timeout: Span,
+}
+
+impl Default for ConnectionPool {
+    fn default() -> ConnectionPool {
+        ConnectionPool { maximum_pool_size: 10, connection_timeout: Span::secs(30) }
     }
 }
 
@@ -223,18 +264,29 @@ impl Default for Throttling {
     }
 }
 
-/// A count-based circuit breaker, with the names and defaults of Resilience4j 2.
+/// A circuit breaker, with the names and defaults of Resilience4j 2.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct CircuitBreaker {
     /// Percentage of failed attempts at which the breaker opens. Default 50.
     #[schemars(range(min = 1, max = 100))]
     pub(crate) failure_rate_threshold: u32,
-    /// Number of recent attempts that the rate covers. Default 100.
+    /// Percentage of slow attempts at which the breaker opens, whether they fail or succeed. Default
+    /// 100 if `slow_call_duration_threshold` is set. With neither, slow attempts are not counted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 100))]
+    pub(crate) slow_call_rate_threshold: Option<u32>,
+    /// An attempt that takes longer than this is slow. Default 60s.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) slow_call_duration_threshold: Option<Span>,
+    /// The unit of `sliding_window_size`. Default "count_based".
+    #[serde(skip_serializing_if = "WindowType::is_default")]
+    pub(crate) sliding_window_type: WindowType,
+    /// Number of recent attempts, or of seconds, that the rates cover. Default 100.
     #[schemars(range(min = 1, max = 100_000))]
     pub(crate) sliding_window_size: u32,
     /// Outcomes that a closed or half-open breaker needs before it evaluates the rate. It never needs
-    /// more than its window or its trial attempts. Default 100.
+    /// more than a count-based window or its trial attempts. Default 100.
     #[schemars(range(min = 1))]
     pub(crate) minimum_number_of_calls: u32,
     /// Time until an open breaker becomes half-open. Default 60s.
@@ -248,10 +300,36 @@ impl Default for CircuitBreaker {
     fn default() -> CircuitBreaker {
         CircuitBreaker {
             failure_rate_threshold: 50,
+            slow_call_rate_threshold: None,
+            slow_call_duration_threshold: None,
+            sliding_window_type: WindowType::CountBased,
             sliding_window_size: 100,
             minimum_number_of_calls: 100,
             wait_duration_in_open_state: Span::secs(60),
             permitted_number_of_calls_in_half_open_state: 10,
         }
+    }
+}
+
+impl CircuitBreaker {
+    /// The duration above which an attempt is slow; `None` if slow attempts are not counted.
+    pub(crate) fn slow_after(&self) -> Option<Span> {
+        self.slow_call_duration_threshold.or(self.slow_call_rate_threshold.map(|_| Span::secs(60)))
+    }
+}
+
+/// The outcomes that a closed circuit breaker considers.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum WindowType {
+    /// Those of the last `sliding_window_size` attempts.
+    CountBased,
+    /// Those of the last `sliding_window_size` seconds.
+    TimeBased,
+}
+
+impl WindowType {
+    fn is_default(&self) -> bool {
+        *self == WindowType::CountBased
     }
 }

@@ -2,7 +2,7 @@
 
 use rehearsal_sim::protocol::ConfigDiagnostic;
 
-use super::{Config, Edge, Graph, Service};
+use super::{Config, Deployment, Edge, Graph, Service};
 
 /// A check for one setting: whether it has no effect, its name, the reason and a hint.
 type Rule = (bool, &'static str, &'static str, &'static str);
@@ -38,8 +38,26 @@ pub(super) fn settings(config: &Config) -> Vec<(String, ConfigDiagnostic)> {
     found
 }
 
-fn service_rules(service: &Service) -> [Rule; 2] {
+fn service_rules(service: &Service) -> [Rule; 4] {
+    let deployment = service.deployment.as_ref();
+    let never_deletes =
+        deployment.filter(|one| one.rollouts.is_empty() && service.autoscaler.is_none());
+    let grace = Deployment::default().termination_grace_period_seconds;
+    let reason = "without `rollouts` or an `autoscaler`";
+    let help = "a `stop` fault has its own `grace`";
     [
+        (
+            never_deletes.is_some_and(|one| one.pre_stop_sleep_seconds > 0),
+            "deployment.pre_stop_sleep_seconds",
+            reason,
+            help,
+        ),
+        (
+            never_deletes.is_some_and(|one| one.termination_grace_period_seconds != grace),
+            "deployment.termination_grace_period_seconds",
+            reason,
+            help,
+        ),
         (
             service.cores > Some(service.concurrency),
             "cores",
@@ -59,7 +77,7 @@ fn service_rules(service: &Service) -> [Rule; 2] {
 /// from those about settings without any effect.
 fn unread_load_reports(config: &Config, at: usize) -> Option<(String, ConfigDiagnostic)> {
     let graph = &config.graph;
-    let mut edges = graph.handlers.iter().flat_map(|one| &one.edges).chain([&config.client]);
+    let mut edges = config.all_edges();
     let reads_load = |edge: &Edge| edge.balances_by_load() && graph.target(edge) == Some(at);
     (graph.services[at].load_reports.is_some() && !edges.any(reads_load)).then(|| {
         let remark = ConfigDiagnostic {
@@ -72,11 +90,31 @@ fn unread_load_reports(config: &Config, at: usize) -> Option<(String, ConfigDiag
     })
 }
 
-fn edge_rules(graph: &Graph, edge: &Edge) -> [Rule; 5] {
+fn edge_rules(graph: &Graph, edge: &Edge) -> [Rule; 8] {
     let default = Edge::default();
     let has_one_attempt = edge.retries == 0 && edge.hedge_after.is_none();
     let is_repeated = edge.repeat.as_ref().is_some_and(|repeat| repeat.max() > 1);
+    let slow_after = edge.circuit_breaker.and_then(|breaker| breaker.slow_after());
     [
+        (
+            edge.least_request.is_some() && graph.calls_store(edge),
+            "least_request",
+            "on a call to a store",
+            "remove it: the key determines the replica",
+        ),
+        (
+            edge.connect_timeout.is_none()
+                && edge.least_request.is_some_and(|one| one.count_pending_requests),
+            "least_request.count_pending_requests",
+            "without `connect_timeout`",
+            "set `connect_timeout`: only a request that waits for a connection is pending",
+        ),
+        (
+            edge.pool.is_none() && slow_after > Some(edge.timeout),
+            "circuit_breaker.slow_call_duration_threshold",
+            "because attempts time out before they count as slow",
+            "set it below `timeout`; their defaults are 60s and 1s",
+        ),
         (
             edge.repeat_concurrency.is_some() && !is_repeated,
             "repeat_concurrency",
@@ -102,7 +140,7 @@ fn edge_rules(graph: &Graph, edge: &Edge) -> [Rule; 5] {
             "set `retries` or `hedge_after`",
         ),
         (
-            has_one_attempt && edge.deadline > Some(edge.timeout),
+            has_one_attempt && edge.pool.is_none() && edge.deadline > Some(edge.timeout),
             "deadline",
             "because the only attempt times out first",
             "raise `timeout`, which is 1s by default, or set `retries`",

@@ -2,8 +2,10 @@
 
 mod cycles;
 mod edge;
+mod envoy;
 mod handlers;
 mod ignored;
+mod kubernetes;
 mod repeat;
 mod review;
 mod service;
@@ -17,21 +19,43 @@ use rehearsal_sim::time::Span;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub(super) use edge::{Backoff, CircuitBreaker, Edge, Jitter, RetryBudget, Throttling};
+pub(super) use edge::{
+    Backoff, CircuitBreaker, ConnectionPool, Edge, Jitter, RetryBudget, Throttling, WindowType,
+};
+pub(super) use envoy::{LeastRequest, OutlierDetection, SelectionMethod};
 pub(super) use handlers::{Handler, Handlers};
+pub(super) use kubernetes::{
+    Autoscaler, Deployment, ScalingBehavior, ScalingPolicy, ScalingRules, ScalingUnit, SelectPolicy,
+};
 pub(super) use service::{CacheConfig, Discipline, Invalidation, Service, StoreKind};
 
+use super::operation::Kind;
 use crate::load_balancing::{self, ServiceTime};
+
+/// The name of the node group that runs deployments and autoscalers.
+pub(super) const CONTROLLER: &str = "kubernetes";
+const PLOTTED_NODES: u32 = 4;
 
 /// A call graph of replicated services: the `[services]` table.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 #[schemars(extend("x-unsupported" = {
-    "max_connections": "needs a connection pool, which is not modelled: use the callee's `concurrency`, which queues \
-                        excess calls as a pool does, and not `max_requests`, which rejects them",
-    "least_request": "is Envoy's name for the less loaded of two random choices: use \"power_of_d\"",
-    "autoscale": "is not modelled, and the number of replicas is fixed: use a [matrix] over `replicas` to compare sizes",
-    "warm": "is not modelled, and a cache always starts empty: use `workload.pattern.ramp` to fill it before the full load",
+    "max_connections": "needs a connection pool: set `pool = { maximum_pool_size = 10 }` on the call",
+    "least_request": "is a table of a call, not a `policy`: set `least_request = {}` for Envoy's defaults",
+    "autoscale": "is a table of a service, named `autoscaler`: set `autoscaler = { max_replicas = 10 }`",
+    "hpa": "is a table of a service, named `autoscaler`: set `autoscaler = { max_replicas = 10 }`",
+    "warm": "needs the number of keys to load: set `cache.warm_keys`",
+    "minimum_idle": "is not modelled: a pool always has `maximum_pool_size` connections",
+    "idle_timeout": "is not modelled: a pool always has `maximum_pool_size` connections",
+    "max_lifetime": "is not modelled: a pool never replaces its connections",
+    "max_wait_duration_in_half_open_state": "is not modelled: a half-open breaker waits for its trial attempts",
+    "automatic_transition_from_open_to_half_open_enabled": "is not modelled: the next call ends the open state",
+    "consecutive_gateway_failure": "is not modelled: every failure counts towards `consecutive_5xx`",
+    "consecutive_local_origin_failure": "is not modelled: every failure counts towards `consecutive_5xx`",
+    "split_external_local_origin_errors": "is not modelled: every failure counts towards `consecutive_5xx`",
+    "failure_percentage_threshold": "is not modelled: use `consecutive_5xx` or the success-rate detector",
+    "enforcing_failure_percentage": "is not modelled: use `consecutive_5xx` or the success-rate detector",
+    "health_checks": "is not modelled: use `outlier_detection`, or the readiness of a `deployment`",
 }))]
 pub struct Config {
     /// The call that a client makes for each operation of the workload.
@@ -56,6 +80,8 @@ pub(super) struct Graph {
     pub(super) has_store: bool,
     /// The policies' default parameters, which are too expensive to build at every boot.
     pub(super) balancing: load_balancing::Config,
+    /// The deployment of a service that only has an autoscaler.
+    default_deployment: Deployment,
 }
 
 impl From<BTreeMap<String, Service>> for Graph {
@@ -63,7 +89,14 @@ impl From<BTreeMap<String, Service>> for Graph {
         let has_store = services.values().any(|service| service.store.is_some());
         let handlers = services.values().map(Handlers::of).collect();
         let (names, services) = services.into_iter().unzip();
-        Graph { names, services, handlers, has_store, balancing: load_balancing::Config::default() }
+        Graph {
+            names,
+            services,
+            handlers,
+            has_store,
+            balancing: load_balancing::Config::default(),
+            default_deployment: Deployment::default(),
+        }
     }
 }
 
@@ -100,29 +133,75 @@ impl Graph {
     }
 
     pub(super) fn first_node(&self, service: usize) -> u32 {
-        self.services[..service].iter().map(|service| service.replicas).sum()
+        self.services[..service].iter().map(Service::nodes).sum()
     }
 
     pub(super) fn nodes(&self, service: usize) -> impl Iterator<Item = NodeId> + use<> {
         let first = self.first_node(service);
-        (first..first + self.services[service].replicas).map(NodeId)
+        (first..first + self.services[service].nodes()).map(NodeId)
     }
 
-    /// The service that a node is a replica of; `None` for a client.
+    /// The service that a node is a replica of; `None` for a client or the control plane.
     pub(super) fn service_of(&self, node: NodeId) -> Option<usize> {
         let mut end = 0;
         self.services.iter().position(|service| {
-            end += service.replicas;
+            end += service.nodes();
             node.0 < end
         })
     }
 
+    pub(super) fn has_controller(&self) -> bool {
+        self.services.iter().any(Service::is_managed)
+    }
+
+    /// The node of the control plane, if there is one. It follows those of the services.
+    pub(super) fn controller(&self) -> NodeId {
+        NodeId(self.first_node(self.services.len()))
+    }
+
+    pub(super) fn deployment(&self, service: usize) -> &Deployment {
+        self.services[service].deployment.as_ref().unwrap_or(&self.default_deployment)
+    }
+
+    /// The name of a node, if it is one of the first of its group, whose state the report plots.
+    pub(super) fn plotted_name(&self, node: NodeId) -> Option<String> {
+        let (name, first) = match self.service_of(node) {
+            Some(service) => (self.names[service].as_str(), self.first_node(service)),
+            None => ("client", self.controller().0 + u32::from(self.has_controller())),
+        };
+        let separator = if name.ends_with(|last: char| last.is_ascii_digit()) { "_" } else { "" };
+        let number = node.0 - first + 1;
+        (number <= PLOTTED_NODES).then(|| format!("{name}{separator}{number}"))
+    }
+
+    /// The first store that a read at this service can reach.
+    pub(super) fn backing_store(&self, service: usize) -> Option<usize> {
+        let (mut stack, mut is_seen) = (vec![service], vec![false; self.services.len()]);
+        while let Some(at) = stack.pop() {
+            if self.services[at].store.is_some() {
+                return Some(at);
+            }
+            if !std::mem::replace(&mut is_seen[at], true) {
+                let reads = self.handlers[at].edges.iter().filter(|one| one.applies_to(Kind::Read));
+                stack.extend(reads.rev().filter_map(|edge| self.target(edge)));
+            }
+        }
+        None
+    }
+
     fn groups(&self) -> Vec<(String, u32)> {
-        self.names.iter().cloned().zip(self.services.iter().map(|one| one.replicas)).collect()
+        let services = self.names.iter().cloned().zip(self.services.iter().map(Service::nodes));
+        let has_name = self.names.iter().any(|name| name == CONTROLLER);
+        let controller = (self.has_controller() && !has_name).then(|| (CONTROLLER.to_owned(), 1));
+        services.chain(controller).collect()
     }
 }
 
 impl Config {
+    pub(super) fn all_edges(&self) -> impl Iterator<Item = &Edge> {
+        self.graph.handlers.iter().flat_map(|handlers| &handlers.edges).chain([&self.client])
+    }
+
     /// The outgoing edges of a service, or of a client.
     pub(super) fn edges(&self, service: Option<usize>) -> &[Edge] {
         service.map_or(std::slice::from_ref(&self.client), |at| &self.graph.handlers[at].edges)
@@ -148,7 +227,11 @@ impl protocol::Config for Config {
 
     fn longest_wait(&self) -> Span {
         let calls = self.graph.handlers.iter().flat_map(|handlers| &handlers.edges);
-        calls.map(Edge::longest_wait).fold(self.client.longest_wait(), Span::max)
+        let call = calls.map(Edge::longest_wait).fold(self.client.longest_wait(), Span::max);
+        let managed =
+            (0..self.graph.services.len()).filter(|at| self.graph.services[*at].is_managed());
+        let restart = managed.map(|at| self.graph.deployment(at).longest_restart()).max();
+        Span(call.0.saturating_add(restart.unwrap_or_default().0))
     }
 
     fn vary(mut self, rng: &mut Stream, _: Span) -> Config {

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Edge;
 use super::handlers::ServiceOperation;
+use super::kubernetes::{Autoscaler, Deployment};
 use crate::load_balancing::ServiceTime;
 
 /// The maximum queue length, which bounds the memory of an overloaded replica.
@@ -18,7 +19,7 @@ const MAX_QUEUE: u32 = 1_000_000;
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Service {
-    /// Number of nodes. Default 1.
+    /// Number of replicas; with an `autoscaler`, the initial number. Default 1.
     #[schemars(range(min = 1, max = 10_000))]
     pub(crate) replicas: u32,
     /// Workers per replica. Default 1.
@@ -65,6 +66,12 @@ pub(crate) struct Service {
     /// Keep a version for each key on disk. Keys are sharded across the replicas. Default: stateless.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) store: Option<StoreKind>,
+    /// Run the replicas as Kubernetes pods, with readiness, rolling updates and draining. Default: none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) deployment: Option<Deployment>,
+    /// Scale the pods by their utilization. This implies `deployment`. Default: none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) autoscaler: Option<Autoscaler>,
 }
 
 impl Default for Service {
@@ -86,11 +93,28 @@ impl Default for Service {
             exclusive: false,
             cache: None,
             store: None,
+            deployment: None,
+            autoscaler: None,
         }
     }
 }
 
 impl Service {
+    /// Whether the control plane starts and stops the replicas.
+    pub(crate) fn is_managed(&self) -> bool {
+        self.deployment.is_some() || self.autoscaler.is_some()
+    }
+
+    pub(super) fn most_replicas(&self) -> u32 {
+        self.autoscaler.as_ref().and_then(|one| one.max_replicas).unwrap_or(self.replicas)
+    }
+
+    /// The number of nodes. In a rollout, all old pods can still be draining when the new ones run.
+    pub(crate) fn nodes(&self) -> u32 {
+        let has_rollouts = self.deployment.as_ref().is_some_and(|one| !one.rollouts.is_empty());
+        self.most_replicas().saturating_mul(if has_rollouts { 2 } else { 1 })
+    }
+
     /// The lists of calls, each with its path below the service's table.
     pub(super) fn call_lists(&self) -> Vec<(String, &[Edge])> {
         let operations = self.operations.iter().enumerate();
@@ -143,6 +167,10 @@ pub(crate) struct CacheConfig {
     /// Maximum entries; the least recently used one is evicted. Default 10000.
     #[schemars(range(min = 1))]
     pub(crate) capacity: u32,
+    /// Start the run with the keys below this number cached, at random ages. A replica that starts or
+    /// restarts later is empty. Default 0.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub(crate) warm_keys: u32,
     /// Let concurrent misses of a key share one fetch. Default false.
     pub(crate) coalesce: bool,
     /// Which replicas drop a key after a write passes through. Default "local".
@@ -153,11 +181,16 @@ pub(crate) struct CacheConfig {
     pub(crate) leases: bool,
 }
 
+fn is_zero(count: &u32) -> bool {
+    *count == 0
+}
+
 impl Default for CacheConfig {
     fn default() -> CacheConfig {
         CacheConfig {
             ttl: Span::secs(60).into(),
             capacity: 10_000,
+            warm_keys: 0,
             coalesce: false,
             invalidation: Invalidation::Local,
             leases: false,

@@ -14,7 +14,7 @@ pub(super) fn edge(edge: &mut Edge, graph: &Graph, rng: &mut Stream) {
     let others = [HashRendezvous, LeastConnections, NginxRoundRobin, PeakEwma, PowerOfD, Random];
     let other = choose(rng, &others);
     let policy = choose(rng, &[edge.policy, other, other]);
-    if !graph.calls_store(edge) {
+    if !graph.calls_store(edge) && edge.least_request.is_none() {
         edge.policy = policy;
     }
     edge.propagate_deadline = choose(rng, &[false, true]);
@@ -26,6 +26,9 @@ pub(super) fn service(service: &mut Service, graph: &Graph, rng: &mut Stream) {
     service.discipline = choose(rng, &[Discipline::Fifo, Discipline::Lifo]);
     let nested = service.operations.iter_mut().flat_map(|operation| &mut operation.calls);
     service.calls.iter_mut().chain(nested).for_each(|call| edge(call, graph, rng));
+    if let Some(deployment) = &mut service.deployment {
+        deployment.graceful_shutdown = choose(rng, &[false, true]);
+    }
     if let Some(cache) = &mut service.cache {
         cache.coalesce = choose(rng, &[false, true]);
         cache.invalidation = choose(rng, &[cache.invalidation, Invalidation::Broadcast]);

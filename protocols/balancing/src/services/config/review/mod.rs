@@ -1,5 +1,7 @@
 //! Validates a call graph.
 
+mod products;
+
 use rehearsal_protocols_common::hashing::maglev;
 use rehearsal_sim::distribution::Distribution;
 use rehearsal_sim::protocol::ConfigDiagnostic;
@@ -33,12 +35,15 @@ pub(super) fn graph(config: &Config, round_trip: Span) -> Vec<(String, ConfigDia
         return review.found;
     }
     review.distribution("observed_latency", config.observed_latency.as_ref());
-    for (name, service) in graph.names.iter().zip(&graph.services) {
+    for ((name, service), handlers) in graph.names.iter().zip(&graph.services).zip(&graph.handlers)
+    {
         review.table = format!("graph.{name}");
         review.service(service);
+        review.warm_cache(service);
+        review.kubernetes(service);
         review.operations(name, service);
         for (path, calls) in service.call_lists() {
-            review.calls(&format!("graph.{name}.{path}"), calls);
+            review.calls(&format!("graph.{name}.{path}"), calls, &handlers.edges);
         }
     }
     if review.is_valid() {
@@ -90,9 +95,10 @@ impl Review<'_> {
         }
     }
 
-    fn calls(&mut self, path: &str, calls: &[Edge]) {
+    fn calls(&mut self, path: &str, calls: &[Edge], all: &[Edge]) {
         for (index, edge) in calls.iter().enumerate() {
             self.table = format!("{path}[{index}]");
+            self.shared_pool(edge, all);
             match edge.to {
                 Some(_) => self.edge(edge),
                 None => self.reject("to", "this call has no `to`", "name the service to call"),
@@ -175,6 +181,7 @@ impl Review<'_> {
 
     fn edge(&mut self, edge: &Edge) {
         self.routing(edge);
+        self.pool(edge);
         self.distribution("network_time", edge.network_time.as_ref());
         self.positive("timeout", Some(edge.timeout));
         self.positive("deadline", edge.deadline);
@@ -192,6 +199,11 @@ impl Review<'_> {
             ] {
                 self.positive(key, Some(value));
             }
+            self.positive(
+                "circuit_breaker.slow_call_rate_threshold",
+                breaker.slow_call_rate_threshold,
+            );
+            self.positive("circuit_breaker.slow_call_duration_threshold", breaker.slow_after());
         }
         if edge.throttling.is_some_and(|throttling| throttling.k < 1.0) {
             self.reject("throttling.k", "`k` must be at least 1", "the usual value is 2");
@@ -234,10 +246,14 @@ impl Review<'_> {
         if edge.fan_out > 1 && callee.store.is_some() {
             let message = format!("each key of the store `{name}` is on one replica");
             self.reject("fan_out", &message, "remove `fan_out`, or call a stateless service");
+        } else if edge.fan_out > 1 && callee.is_managed() {
+            let message = format!("the number of ready pods of `{name}` varies");
+            self.reject("fan_out", &message, "use `repeat` and `repeat_concurrency`");
         } else if edge.fan_out > callee.replicas.max(1) {
             let message = format!("`fan_out` exceeds the replicas of `{name}`");
             self.reject("fan_out", &message, &format!("use at most {}", callee.replicas));
         }
+        self.envoy(edge, target);
         if edge.quorum > Some(edge.fan_out) {
             self.reject("quorum", "`quorum` exceeds `fan_out`", "raise `fan_out`");
         }
@@ -273,7 +289,7 @@ impl Review<'_> {
 pub(super) fn size(config: &Config, clients: u32) -> Option<ConfigDiagnostic> {
     let graph = &config.graph;
     let entries = |edge: &Edge| {
-        let replicas = graph.target(edge).map_or(0, |to| graph.services[to].replicas.into());
+        let replicas = graph.target(edge).map_or(0, |to| graph.services[to].nodes().into());
         match edge.policy {
             Policy::HashRing | Policy::HaproxyRandom => 16 * replicas,
             Policy::HashMaglev => u64::from(maglev::SMALL_TABLE_SIZE),
@@ -282,7 +298,7 @@ pub(super) fn size(config: &Config, clients: u32) -> Option<ConfigDiagnostic> {
     };
     let of = |at: usize| {
         let edges = config.edges(Some(at));
-        u64::from(graph.services[at].replicas) * edges.iter().map(entries).sum::<u64>()
+        u64::from(graph.services[at].nodes()) * edges.iter().map(entries).sum::<u64>()
     };
     let of_clients = u64::from(clients) * entries(&config.client);
     let total = of_clients + (0..graph.services.len()).map(of).sum::<u64>();
@@ -295,11 +311,12 @@ pub(super) fn size(config: &Config, clients: u32) -> Option<ConfigDiagnostic> {
 pub(super) fn node_override(own: &Graph, common: &Graph) -> Option<ConfigDiagnostic> {
     let shared = |service: &Service| {
         let operations: Vec<_> = service.operations.iter().map(|one| one.name.clone()).collect();
-        (service.store, service.load_reports.is_some(), operations)
+        let managed = format!("{:?}", (&service.deployment, &service.autoscaler));
+        (service.replicas, service.store, service.load_reports.is_some(), operations, managed)
     };
     let agrees = own.groups() == common.groups()
         && own.services.iter().map(shared).eq(common.services.iter().map(shared));
-    let message = "all nodes must agree on the services, their `replicas`, `store` and \
-        `load_reports`, and the names of their operations";
+    let message = "all nodes must agree on the services, their `replicas`, `store`, \
+        `load_reports`, `deployment` and `autoscaler`, and the names of their operations";
     (!agrees).then(|| error("graph", message, "set these in [services.graph]"))
 }

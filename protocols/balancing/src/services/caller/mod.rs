@@ -4,7 +4,11 @@
 //! first request and for each retry or hedge. Attempts are never cancelled: those that are no longer
 //! needed still load the callee, and their outcomes still reach the breaker and the throttle.
 
+mod connect;
+mod pool;
+
 use std::collections::VecDeque;
+use std::sync::Arc;
 
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::{Input, Kinds, NodeId};
@@ -16,9 +20,10 @@ use super::config::{Edge, StoreKind};
 use super::message::{Event, Message, Mode, Status, Timer};
 use super::operation::{Kind, Operation};
 use super::timing::{Phase, Timing};
-use super::upstream::Upstream;
+use super::upstream::{Link, Upstream};
 use super::{Bug, Fx, Services, after, retry};
 use crate::load_balancing::Slots;
+use pool::Pool;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Call {
@@ -66,6 +71,10 @@ struct Attempt {
     edge: usize,
     operation: Operation,
     replica: u32,
+    /// The time spent waiting for a pooled connection, before `sent`.
+    waited: Span,
+    /// Whether it is waiting for its connection to open.
+    is_pending: bool,
     sent: LocalTime,
     expires: LocalTime,
     mode: Mode,
@@ -76,6 +85,8 @@ pub(super) struct Caller {
     /// The node's own service; `None` for a client.
     service: Option<usize>,
     upstreams: Vec<Upstream>,
+    /// The connection pools, by callee.
+    pools: SortedMap<usize, Pool>,
     fan_outs: Slots<FanOut>,
     branches: Slots<Branch>,
     attempts: Slots<Attempt>,
@@ -84,17 +95,27 @@ pub(super) struct Caller {
 }
 
 impl Caller {
-    pub(super) fn new(service: Option<usize>, fx: &mut Fx<'_>) -> Caller {
+    /// `epoch` distinguishes this caller's IDs from those of the node's earlier callers.
+    pub(super) fn new(service: Option<usize>, epoch: u64, fx: &mut Fx<'_>) -> Caller {
         let name = service.map_or("clients", |service| &fx.config().graph.names[service]);
-        let edges = fx.config().edges(service).iter().enumerate();
-        Caller {
+        let mut caller = Caller {
             service,
-            upstreams: edges.map(|(edge, config)| Upstream::new(name, edge, config, fx)).collect(),
-            fan_outs: Slots::new(fx.incarnation()),
-            branches: Slots::new(fx.incarnation()),
-            attempts: Slots::new(fx.incarnation()),
+            upstreams: Vec::new(),
+            pools: SortedMap::new(),
+            fan_outs: Slots::new(epoch),
+            branches: Slots::new(epoch),
+            attempts: Slots::new(epoch),
             completed: VecDeque::new(),
+        };
+        for (edge, config) in fx.config().edges(service).iter().enumerate() {
+            caller.upstreams.push(Upstream::new(name, edge, config, fx));
+            if let Some(pool) = config.pool {
+                let callee = caller.upstreams[edge].service;
+                caller.pools.entry(callee).or_insert_with(|| Pool::new(edge, pool, epoch));
+                caller.report_pool(callee, fx);
+            }
         }
+        caller
     }
 
     fn config<'a>(&self, edge: usize, fx: &Fx<'a>) -> &'a Edge {
@@ -110,7 +131,8 @@ impl Caller {
         fx.count("calls", config.fan_out.into());
         let fan_out = (config.fan_out > 1).then(|| {
             let calls_all = config.fan_out == upstream.replicas;
-            let first = if calls_all { upstream.pick(call.operation.key, &[], fx) } else { None };
+            let first =
+                if calls_all { upstream.pick(config, call.operation.key, &[], fx) } else { None };
             (self.fan_outs.insert(FanOut::default()), first.unwrap_or(0))
         });
         for index in 0..config.fan_out {
@@ -142,10 +164,28 @@ impl Caller {
             Input::Message { from, body: Message::Load { requests } } => {
                 self.upstreams.iter_mut().for_each(|one| one.on_load_report(from, requests));
             }
-            Input::Refused { kind, quote, .. } if Message::KINDS[kind] == "Request" => {
-                self.end_attempt(quote, Status::Error, Timing::default(), fx);
+            Input::Message { body: Message::Endpoints { service, version, ready }, .. } => {
+                self.on_endpoints(service, version, &ready, fx);
             }
-            Input::Timer(Timer::Timeout(id)) => {
+            Input::Message { from, body: Message::Accept } => self.on_accept(from, fx),
+            Input::Message { from, body: Message::Refuse } => self.close_all(from, fx),
+            Input::Refused { to, kind, quote } => {
+                self.close_all(to, fx);
+                if Message::KINDS[kind] == "Request" {
+                    self.end_attempt(quote, Status::Error, Timing::default(), fx);
+                }
+            }
+            Input::Timer(Timer::PoolTimeout(callee, id)) => {
+                self.on_pool_timeout(callee as usize, id, fx)
+            }
+            Input::Timer(Timer::Connect(edge, replica)) => {
+                self.on_connect_timer(edge as usize, replica, fx)
+            }
+            Input::Timer(Timer::Sweep(edge)) => {
+                let config = self.config(edge, fx);
+                self.upstreams[edge].sweep(config, fx);
+            }
+            Input::Timer(Timer::Timeout(id)) if self.attempts.contains(id) => {
                 fx.count("timeouts", 1);
                 self.end_attempt(id, Status::Error, Timing::default(), fx);
             }
@@ -157,12 +197,28 @@ impl Caller {
         }
     }
 
+    pub(super) fn on_endpoints(
+        &mut self,
+        service: usize,
+        version: u64,
+        ready: &Arc<[bool]>,
+        fx: &mut Fx<'_>,
+    ) {
+        for (upstream, config) in self.upstreams.iter_mut().zip(fx.config().edges(self.service)) {
+            if upstream.service == service {
+                upstream.on_endpoints(config, version, ready, fx);
+            }
+        }
+    }
+
     /// Fails the attempts that were sent over a connection that has ended.
     pub(super) fn on_disconnect(&mut self, peer: NodeId, fx: &mut Fx<'_>) {
         let is_lost =
             |attempt: &Attempt| self.upstreams[attempt.edge].node(attempt.replica) == peer;
         let lost = self.attempts.iter().filter_map(|(id, attempt)| is_lost(attempt).then_some(id));
-        for id in lost.collect::<Vec<_>>() {
+        let lost: Vec<u64> = lost.collect();
+        self.close_all(peer, fx);
+        for id in lost {
             self.end_attempt(id, Status::Error, Timing::default(), fx);
         }
     }
@@ -181,34 +237,55 @@ impl Caller {
         }
     }
 
-    /// Sends a branch's next attempt. An attempt that is rejected locally, for example by the
-    /// circuit breaker, is not retried.
+    /// Starts a branch's next attempt.
     fn attempt(&mut self, id: u64, fx: &mut Fx<'_>) {
         let Some(&mut branch) = self.branches.get_mut(id) else { return };
+        let Call { edge, deadline, .. } = branch.call;
+        if deadline.is_some_and(|deadline| deadline <= fx.now()) {
+            return self.reject(id, &branch, "deadline_exceeded", fx);
+        }
+        let config = self.config(edge, fx);
+        if let Err(metric) = self.upstreams[edge].admit(config, branch.retries > 0, fx) {
+            self.reject(id, &branch, metric, fx);
+        } else if self.borrow(id, &branch, fx) {
+            self.dispatch(id, None, fx);
+        }
+    }
+
+    /// Sends an attempt that has been admitted and has a pooled connection, if it needs one.
+    fn dispatch(&mut self, id: u64, waiting_since: Option<LocalTime>, fx: &mut Fx<'_>) {
+        let Some(&mut branch) = self.branches.get_mut(id) else { return };
+        let edge = branch.call.edge;
         match self.route(&branch, fx) {
-            Ok(replica) => self.send(id, replica, fx),
+            Ok(replica) => self.send(id, replica, waiting_since, fx),
             Err(metric) => {
-                fx.count(metric, 1);
-                fx.series_add(&self.upstreams[branch.call.edge].label, "edge_rejections", 1);
-                if branch.outstanding == 0 {
-                    self.fail(id, fx);
+                self.give_back(edge, fx);
+                if waiting_since.is_some() {
+                    self.upstreams[edge].breaker.release();
                 }
+                self.reject(id, &branch, metric, fx);
             }
         }
     }
 
-    /// Picks the replica for the next attempt. If the attempt is rejected locally, the error is the
-    /// name of the metric to increment.
+    /// Rejects an attempt locally, for example because the circuit breaker is open. It is not retried.
+    fn reject(&mut self, id: u64, branch: &Branch, metric: &'static str, fx: &mut Fx<'_>) {
+        fx.count(metric, 1);
+        fx.series_add(&self.upstreams[branch.call.edge].label, "edge_rejections", 1);
+        if branch.outstanding == 0 {
+            self.fail(id, fx);
+        }
+    }
+
+    /// Picks the replica for the next attempt. If there is none, the error is the name of the metric
+    /// to increment.
     fn route(&mut self, branch: &Branch, fx: &mut Fx<'_>) -> Result<u32, &'static str> {
         let config = self.config(branch.call.edge, fx);
         let upstream = &mut self.upstreams[branch.call.edge];
-        if branch.call.deadline.is_some_and(|deadline| deadline <= fx.now()) {
-            return Err("deadline_exceeded");
-        }
-        upstream.admit(config, branch.retries > 0, fx)?;
+        upstream.check_rotation(config, fx)?;
         let (key, previous) = (branch.call.operation.key, branch.previous_replica);
         let replica = match branch.fan_out {
-            None => upstream.pick(key, previous.as_slice(), fx),
+            None => upstream.pick(config, key, previous.as_slice(), fx),
             Some((id, number)) => {
                 let replica = match self.fan_outs.get_mut(id) {
                     Some(FanOut { owners, .. }) if config.fan_out < upstream.replicas => {
@@ -222,7 +299,9 @@ impl Caller {
                         owners.extend(replica.map(|replica| (replica, number)));
                         replica
                     }
-                    None if config.fan_out < upstream.replicas => upstream.pick(key, &[], fx),
+                    None if config.fan_out < upstream.replicas => {
+                        upstream.pick(config, key, &[], fx)
+                    }
                     _ => Some(number),
                 };
                 let offset = mutant!(fx, Bug::QuorumRetriesAnyReplica, 0, branch.sent);
@@ -232,14 +311,20 @@ impl Caller {
         replica.filter(|replica| upstream.has_room(*replica)).ok_or("bulkhead_rejections")
     }
 
-    fn send(&mut self, branch_id: u64, replica: u32, fx: &mut Fx<'_>) {
+    fn send(
+        &mut self,
+        branch_id: u64,
+        replica: u32,
+        waiting_since: Option<LocalTime>,
+        fx: &mut Fx<'_>,
+    ) {
         let Some(branch) = self.branches.get_mut(branch_id) else { return };
         let Call { edge, operation, deadline, .. } = branch.call;
         let (config, now) = (&fx.config().edges(self.service)[edge], fx.now());
         let upstream = &mut self.upstreams[edge];
         fx.count("attempts", 1);
         fx.series_add(&upstream.label, "edge_attempts", 1);
-        if branch.sent > 0 {
+        if branch.sent > 0 || branch.retries > 0 {
             fx.count(if branch.retries > 0 { "retries" } else { "hedges" }, 1);
         }
         branch.sent += 1;
@@ -247,19 +332,47 @@ impl Caller {
         branch.previous_replica = Some(replica);
         let since = mutant!(fx, Bug::RetryRestartsDeadline, now, branch.started);
         let timeout = deadline.map_or(config.timeout, |end| end.since(since).min(config.timeout));
-        if deadline.is_some() || config.circuit_breaker.is_some() {
-            fx.emit(Event::Sent { edge, at: now, timeout, deadline });
+        if waiting_since.is_none() {
+            upstream.breaker.acquire();
+            if deadline.is_some() || config.circuit_breaker.is_some() {
+                fx.emit(Event::Sent { edge, at: now, timeout, deadline });
+            }
         }
+        let callee = upstream.service;
         let mode = match (operation.kind, fx.config().graph.services[upstream.service].store) {
             (Kind::Write, Some(StoreKind::Optimistic)) => Mode::ReadVersion,
             _ => upstream.operation.map_or(Mode::Plain, Mode::Operation),
         };
         upstream.acquire(replica);
         let expires = after(now, timeout);
-        let attempt =
-            Attempt { branch: branch_id, edge, operation, replica, sent: now, expires, mode };
+        let waited = now.since(waiting_since.unwrap_or(now));
+        let attempt = Attempt {
+            waited,
+            is_pending: true,
+            branch: branch_id,
+            edge,
+            operation,
+            replica,
+            sent: now,
+            expires,
+            mode,
+        };
         let id = self.attempts.insert(attempt);
         fx.arm(Timer::Timeout(id), timeout);
+        if let Some(pool) = config.pool {
+            fx.emit(Event::Borrowed { callee, size: pool.maximum_pool_size });
+            self.report_pool(callee, fx);
+        }
+        if self.connect(id, edge, replica, fx) {
+            self.depart(id, fx);
+        }
+    }
+
+    /// Transmits an attempt whose connection is open, after its `network_time`.
+    fn depart(&mut self, id: u64, fx: &mut Fx<'_>) {
+        let Some(attempt) = self.attempts.get_mut(id) else { return };
+        attempt.is_pending = false;
+        let config = &fx.config().edges(self.service)[attempt.edge];
         match config.network_time.as_ref().map(|time| Span(fx.sample(time.sampler()))) {
             Some(delay) => fx.arm(Timer::Transmit(id), delay),
             None => self.transmit(id, fx),
@@ -295,15 +408,28 @@ impl Caller {
         let upstream = &mut self.upstreams[attempt.edge];
         upstream.release(attempt.replica, latency, fx);
         // A version conflict does not count as a failure, because the store is healthy.
-        upstream.record(config, status == Status::Error, fx);
-        if !matches!(status, Status::Ok(_)) {
+        upstream.record(config, status == Status::Error, attempt.waited + latency, fx);
+        upstream.detect_outlier(config, attempt.replica, status == Status::Error, fx);
+        if attempt.is_pending
+            && let Some(Link::Opening { pending, .. }) = upstream.links.get_mut(&attempt.replica)
+        {
+            *pending -= 1;
+        }
+        let callee = upstream.service;
+        if matches!(status, Status::Ok(_)) {
+            let network = Span(latency.0.saturating_sub(timing.total().0));
+            timing.add(callee, Phase::Network, network);
+            self.end_branch(attempt.branch, Some(&attempt), status, timing, fx);
+        } else {
             fx.count("failed_attempts", 1);
             fx.series_add(&upstream.label, "edge_errors", 1);
-            return self.retry(attempt.branch, config, fx);
+            self.retry(attempt.branch, config, fx);
         }
-        let network = Span(latency.0.saturating_sub(timing.total().0));
-        timing.add(upstream.service, Phase::Network, network);
-        self.end_branch(attempt.branch, Some(&attempt), status, timing, fx);
+        if config.pool.is_some() {
+            fx.emit(Event::Returned { callee });
+            self.give_back(attempt.edge, fx);
+            self.serve_waiters(callee, fx);
+        }
     }
 
     /// Handles a failed attempt of branch `id`. Once no other attempt is outstanding, schedules a
@@ -363,7 +489,9 @@ impl Caller {
             self.fan_outs.remove(id);
         }
         let earlier = winner.map_or(fx.now(), |attempt| attempt.sent).since(started);
-        timing.add(upstream.service, Phase::EarlierAttempts, earlier);
+        let waited = winner.map_or(Span::ZERO, |attempt| attempt.waited);
+        timing.add(upstream.service, Phase::EarlierAttempts, earlier - waited);
+        timing.add(upstream.service, Phase::Pool, waited);
         self.completed.push_back(Completion { call, status, timing });
     }
 
@@ -376,6 +504,12 @@ impl Caller {
         if !self.upstreams.is_empty() {
             view.field("attempts in flight", self.attempts.count());
             view.field("open breakers", self.blocked_services().count());
+        }
+        if !self.pools.is_empty() {
+            view.field(
+                "waiting for a connection",
+                self.pools.values().map(Pool::waiting).sum::<usize>(),
+            );
         }
     }
 }

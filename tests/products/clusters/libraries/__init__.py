@@ -1,0 +1,1 @@
+"""Records call sequences from Resilience4j and HikariCP."""
