@@ -5,11 +5,9 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 
-import { LabPage, type BrowserName } from "./lab-page";
+import { LabPage, isComplete, type BrowserName } from "./lab-page";
 import { BROKEN, REFUSED, RIGHT, STARTERS, STYLES, WRONG, javascript, python, type Program } from "./lab-programs";
 import { native } from "./site";
-
-const isComplete = process.env["REHEARSAL_LABS"] === "all";
 
 /** Compares each task's grade, and the digest of its failing or else its first seed. */
 async function compare(labs: LabPage, { lab, language, text }: Program): Promise<number[]> {
@@ -32,14 +30,14 @@ function grades(labs: LabPage, right: Program[], wrong: Program[]): void {
 function failures(labs: LabPage): void {
   const hung: [Program, RegExp][] = [javascript('console.error("stuck"); for (;;);'), python('print("stuck", file=sys.stderr)\n        while True: pass')].map((program) => [program, /hung: it looped[^]*stderr: stuck/]);
   for (const language of ["javascript", "python"]) {
-    for (const [program, reason] of [...BROKEN, ...(isComplete ? hung : [])].filter(([one]) => one.language === language)) {
+    for (const [program, reason] of [...BROKEN, ...hung].filter(([one]) => one.language === language).slice(0, isComplete ? undefined : 2)) {
       test(`${program.name} fails as it does natively`, async () => {
         await labs.open(program.lab, program.language, program.text);
         assert.equal(await labs.check(), "0/3 points");
         assert.match(await labs.text("#task-loss pre"), reason);
       });
     }
-    for (const { name, lab, text, language: own } of STYLES.filter((one) => one.language === language && (isComplete || /iterator|pipes/.test(one.name)))) {
+    for (const { name, lab, text, language: own } of STYLES.filter((one) => one.language === language && (isComplete || /iterator|executor/.test(one.name)))) {
       test(`${name} style gives the native digest`, async () => {
         await labs.open(lab, own, text);
         const scenario = await labs.run("loss");

@@ -1,11 +1,13 @@
 // The labs' page: isolation, cancelling, shared links, saved work and the keyboard.
 
 import assert from "node:assert/strict";
+import { basename, join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { LabPage, type BrowserName } from "./lab-page";
+import { LabPage, isComplete, type BrowserName } from "./lab-page";
 import { RIGHT, javascript, python } from "./lab-programs";
+import { root } from "./site";
 
 /** Tries each way to reach this test's own server, and logs when a new worker's attempts have ended. */
 const leaks = (origin: string): string => `
@@ -49,7 +51,7 @@ function isolation(labs: LabPage): void {
   });
 
   test("Cancel ends an endless loop, and the next program runs", async () => {
-    const loops = [javascript("for (;;);"), ...(process.env["REHEARSAL_LABS"] === "all" ? [python("while True: pass")] : [])];
+    const loops = [javascript("for (;;);"), ...(isComplete ? [python("while True: pass")] : [])];
     for (const { lab, language, text } of loops) {
       await labs.open(lab, language, text);
       await labs.page.click("#check");
@@ -60,6 +62,9 @@ function isolation(labs: LabPage): void {
     }
     const { lab, language, text } = javascript('console.error("<b>%d</b>", 7); process.exit(3);');
     await labs.open(lab, language, text);
+    await labs.run("loss");
+    // A new action replaces one in progress.
+    await labs.page.evaluate(() => document.getElementById("check")!.click());
     await labs.run("loss");
     assert.match(await labs.text("#log"), /^ +\d\.\d{3} s {2}n\d {2}<b>7<\/b>$/);
     const report = await (await labs.page.$("#report iframe"))!.contentFrame();
@@ -93,6 +98,13 @@ function savedWork(labs: LabPage): void {
     await labs.page.click("#keep-shared");
     await labs.load("#lab=raft-lab");
     assert.equal(await firstLine(), "#theirs");
+  });
+
+  test("opening a file selects its language", async () => {
+    await labs.load("#lab=register-lab&language=python");
+    await (await labs.page.$("input#file"))!.uploadFile(join(root, "examples/labs/broadcast.mjs"));
+    await labs.page.waitForFunction(() => document.querySelector(".cm-content")!.textContent!.includes("Reliable broadcast"));
+    assert.equal(basename(await labs.download("#download")), "node.mjs");
   });
 
   test("a bad link gets a message", async () => {

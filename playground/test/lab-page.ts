@@ -16,6 +16,9 @@ import { native, site } from "./site";
 
 const TYPES: Record<string, string> = { ".html": "text/html", ".js": "text/javascript", ".css": "text/css" };
 const BROWSERS = { chromium: { browser: "chrome", args: ["--no-sandbox", "--disable-gpu"] }, "firefox-esr": { browser: "firefox", args: [] } } as const;
+/** Whether to run every case, instead of a sample. */
+export const isComplete = process.env["REHEARSAL_LABS"] === "all";
+const TIMEOUT_MS = isComplete ? 1_800_000 : 300_000;
 export type BrowserName = keyof typeof BROWSERS;
 
 interface Result {
@@ -46,9 +49,9 @@ export class LabPage {
     this.origin = `http://127.0.0.1:${(this.server.address() as AddressInfo).port}`;
     const executablePath = process.env["PATH"]!.split(delimiter).map((folder) => join(folder, name)).find(existsSync) ?? assert.fail(`${name} is not on the PATH`);
     const { browser, args } = BROWSERS[name];
-    const launched = await launch({ browser, args: [...args], executablePath, protocolTimeout: 1_800_000, defaultViewport: { width: 1280, height: 720 } });
+    const launched = await launch({ browser, args: [...args], executablePath, protocolTimeout: TIMEOUT_MS, defaultViewport: { width: 1280, height: 720 } });
     this.page = await launched.newPage();
-    this.page.setDefaultTimeout(1_800_000);
+    this.page.setDefaultTimeout(TIMEOUT_MS);
     await this.load("");
   }
 

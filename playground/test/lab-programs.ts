@@ -59,6 +59,7 @@ export const BROKEN: [Program, RegExp][] = [
   [python("self.on_gossip(src, body)"), /exited with code 1[^]*stderr: RecursionError/],
   [python('print("debug")'), /not a JSON object .*: debug/],
   [python("import threading; threading.Timer(1, print).start()"), /is not repeatable: it uses threads/],
+  [python("import multiprocessing; multiprocessing.Process(target=print).start()"), /is not repeatable: it uses other processes/],
   [python("import signal; signal.alarm(1)"), /is not repeatable: it uses signal timers/],
 ];
 

@@ -58,7 +58,7 @@ class Node {
   run() {
     readline.createInterface({ input: process.stdin }).on("line", (line) => {
       const { src, body } = JSON.parse(line);
-      const handler = Reflect.get(this, `on_${body.type}`);
+      const handler = /** @type {Function | undefined} */ (Reflect.get(this, `on_${body.type}`));
       if (!handler) throw new Error(`the node has no method on_${body.type}`);
       handler.call(this, src, body);
     });

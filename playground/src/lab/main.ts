@@ -14,15 +14,20 @@ function on(id: string, type: "click" | "change", handler: () => unknown): void 
   byId(id).addEventListener(type, () => void (async () => handler())().catch(showError));
 }
 
-async function openFile(work: Work): Promise<void> {
+async function openFile(work: Work, open: () => Promise<void>): Promise<void> {
   const input = byId<HTMLInputElement>("file");
   const [file] = input.files!;
   input.value = "";
   if (!file) return;
   const language = /\.py$/i.test(file.name) ? "python" : /\.[cm]?js$/i.test(file.name) ? "javascript" : undefined;
   if (!language) throw new Error(`${file.name} is not a .py or .js file.`);
-  if (language !== work.language) throw new Error(`${file.name} is in another language. Change the language first.`);
-  work.replaceOwn(await readText(file), file.name);
+  const text = await readText(file);
+  showText("notice", "");
+  if (language !== work.language) {
+    history.pushState(null, "", `#lab=${work.lab.name}&language=${language}`);
+    await open();
+  }
+  work.replaceOwn(text, file.name);
 }
 
 async function copyLink(work: Work): Promise<void> {
@@ -55,7 +60,7 @@ async function main(): Promise<void> {
   on("show-run", "click", () => showPane("run"));
   on("toggle-editor", "click", () => (byId("toggle-editor").ariaPressed = String(!document.body.classList.toggle("no-editor"))));
   on("open", "click", () => byId("file").click());
-  on("file", "change", () => openFile(work));
+  on("file", "change", () => openFile(work, open));
   on("download", "click", () => download(work.program.file, work.editor.text));
   on("share", "click", () => copyLink(work));
   on("starter", "click", () => work.replaceOwn(work.starter, "the starter"));

@@ -43,7 +43,8 @@ export class Sandbox {
     try {
       return await new Promise((resolve, reject) => {
         signal.throwIfAborted();
-        signal.addEventListener("abort", () => reject(signal.reason), { signal: done.signal });
+        // Close at once, because the next request may start before this promise settles.
+        signal.addEventListener("abort", () => (this.close(), reject(signal.reason)), { signal: done.signal });
         const onReply = ({ data }: MessageEvent<Reply>): void => {
           if (PROGRESS.has(data.type)) onProgress(data as Progress);
           else if (data.type === "failed") reject(new Error(data.message));
@@ -56,7 +57,7 @@ export class Sandbox {
         this.connect(program.language, signal).then(send, reject);
       });
     } catch (error) {
-      this.close();
+      if (!signal.aborted) this.close();
       throw error;
     } finally {
       done.abort();

@@ -25,6 +25,7 @@ function ok(holds: unknown, message: string | Error = "The expression evaluated 
   if (!holds) throw message instanceof Error ? message : Object.assign(new Error(message), { name: "AssertionError", code: "ERR_ASSERTION" });
 }
 
+const strictEqual = (a: unknown, b: unknown, message?: string): void => ok(Object.is(a, b), message ?? `${inspect(a)} !== ${inspect(b)}`);
 const printTo = (name: "stdout" | "stderr") => (...args: unknown[]): void => void process[name].write(`${format(...args)}\n`);
 
 function createConsole(): object {
@@ -37,7 +38,6 @@ export function createModules(loop: Loop, process: object, writeSync: (fd: numbe
   const { setImmediate, clearImmediate } = loop;
   const immediatePromise = (value?: unknown): Promise<unknown> => new Promise((resolve) => setImmediate(resolve, value));
   Object.assign(setImmediate, { [CUSTOM_PROMISE]: immediatePromise });
-  const strictEqual = (a: unknown, b: unknown, message?: string): void => ok(Object.is(a, b), message ?? `${inspect(a)} !== ${inspect(b)}`);
   const files = missing("files");
   const modules: Modules = {
     assert: Object.assign(ok, { ok, strictEqual }),
@@ -47,6 +47,7 @@ export function createModules(loop: Loop, process: object, writeSync: (fd: numbe
     crypto: { createHash, createCipheriv, webcrypto: guarded("crypto.webcrypto", {}) },
     events: EventEmitter,
     fs: { writeSync, readSync: (_fd: number, buffer: Uint8Array) => loop.readStdin(buffer), createReadStream: files, read: files, open: files, openSync: files },
+    os: { EOL: "\n" },
     perf_hooks: { performance },
     process,
     readline: { createInterface, promises: { createInterface } },
