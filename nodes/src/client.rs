@@ -185,7 +185,7 @@ impl Client {
                 self.unread.retain(|other| *other != server);
                 fx.emit(Event::FinalRead(server, request, reply));
             }
-            if has_advanced {
+            if has_advanced || self.session.final_polls.borrow_mut().turn_page(server) {
                 self.final_poll(server, fx);
             }
             return;

@@ -81,7 +81,7 @@ impl Session {
             duration: plan.duration,
             nemesis,
             has_other_faults: plan.faults.len() > partitions,
-            final_polls: RefCell::default(),
+            final_polls: RefCell::new(FinalPolls::new(config)),
             keys: RefCell::new(KeyPool::new(plan, config)),
             internal_messages: Cell::default(),
             are_final_reads_due: Cell::default(),

@@ -106,6 +106,16 @@ fn latency_spares_clients_and_service_traffic_counts() {
 }
 
 #[test]
+fn final_polls_reach_every_key_that_was_replaced() {
+    let line = "maelstrom test -w kafka --node-count 2 --time-limit 2 --rate 200 \
+                --max-writes-per-key 1 --json";
+    let result = run(&TestDir::new(), "kafka.right", line).exits(0).json();
+    // About 200 keys hold one record each, and both servers return it twice.
+    assert!(result["evidence"]["expectations"][0]["examined"].as_u64() > Some(600), "{result}");
+    run(&TestDir::new(), "kafka.hides-newest", line).exits(1);
+}
+
+#[test]
 fn clients_wait_for_their_replies() {
     let options = "--node-count 2 --time-limit 2 --latency 100 --rate 1000 --concurrency";
     let called = |clients: u64| {

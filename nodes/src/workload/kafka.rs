@@ -10,9 +10,13 @@ use rehearsal_sim::time::{SimTime, Span};
 
 use super::check::{Calls, blame, convert};
 use super::{Reply, Request};
+use crate::config::Config;
 
 /// The time that a server has to store a commit that it acknowledged.
 const COMMIT_DELAY: Span = Span::secs(1);
+/// The number of keys in a final poll if keys are replaced. A run then has hundreds, and a reply for
+/// all of them could exceed a client's timeout, or the 64 KiB that Maelstrom's Go library reads.
+const PAGE_SIZE: usize = 50;
 
 fn last_offset(batch: &Batch) -> Option<u64> {
     batch.records.last()?.0
@@ -55,13 +59,32 @@ impl Consumer {
     }
 }
 
-/// For each key that a client has sent to, the offset at which each server's final poll continues.
-#[derive(Default)]
-pub(crate) struct FinalPolls(SortedMap<u64, SortedMap<NodeId, u64>>);
+/// Where each server's final polls continue.
+pub(crate) struct FinalPolls {
+    /// The next offset of each server, for each key that a client has sent to.
+    offsets: SortedMap<u64, SortedMap<NodeId, u64>>,
+    /// The maximum number of keys in a poll.
+    page_size: usize,
+    /// The position of the first key in each server's next poll.
+    pages: SortedMap<NodeId, usize>,
+}
 
 impl FinalPolls {
+    pub(crate) fn new(config: &Config) -> FinalPolls {
+        let page_size = config.max_writes_per_key.map_or(usize::MAX, |_| PAGE_SIZE);
+        FinalPolls { offsets: SortedMap::new(), page_size, pages: SortedMap::new() }
+    }
+
+    /// Moves a server's polls on to the next keys. Returns `false` if that starts a new round.
+    pub(crate) fn turn_page(&mut self, server: NodeId) -> bool {
+        let first = self.pages.entry(server).or_default();
+        let next = first.saturating_add(self.page_size);
+        *first = if next < self.offsets.len() { next } else { 0 };
+        *first > 0
+    }
+
     pub(crate) fn add_key(&mut self, key: u64) {
-        self.0.entry(key).or_default();
+        self.offsets.entry(key).or_default();
     }
 
     /// Returns whether the reply reaches further than the server's earlier ones.
@@ -70,7 +93,7 @@ impl FinalPolls {
         let mut has_advanced = false;
         for batch in batches {
             let Some(last) = last_offset(batch) else { continue };
-            let next = self.0.entry(batch.key).or_default().entry(server).or_default();
+            let next = self.offsets.entry(batch.key).or_default().entry(server).or_default();
             has_advanced |= last.saturating_add(1) > *next;
             *next = last.saturating_add(1).max(*next);
         }
@@ -78,12 +101,14 @@ impl FinalPolls {
     }
 
     pub(crate) fn rewind(&mut self) {
-        self.0.values_mut().for_each(SortedMap::clear);
+        self.offsets.values_mut().for_each(SortedMap::clear);
     }
 
     pub(crate) fn request(&self, server: NodeId) -> Option<Request> {
-        let offsets = self.0.iter().map(|(key, next)| (*key, *next.get(&server).unwrap_or(&0)));
-        (!self.0.is_empty()).then(|| Request::Poll(offsets.collect()))
+        let first = self.pages.get(&server).copied().unwrap_or(0);
+        let page = self.offsets.iter().skip(first).take(self.page_size);
+        let offsets = page.map(|(key, next)| (*key, *next.get(&server).unwrap_or(&0)));
+        (!self.offsets.is_empty()).then(|| Request::Poll(offsets.collect()))
     }
 }
 
