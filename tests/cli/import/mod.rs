@@ -5,7 +5,7 @@ mod limits;
 mod model;
 mod traces;
 
-use crate::support::{TestDir, repository};
+use crate::support::{TestDir, after_label, repository};
 
 /// An imported scenario, in the folder that holds it as `services.toml`.
 struct Imported {
@@ -26,10 +26,17 @@ impl Imported {
     /// Runs the scenario with another seed than the importer used, and returns the summary.
     #[track_caller]
     fn run(&self, options: &str) -> serde_json::Value {
-        let run = self.dir.run_line(&format!("run services.toml --seed 7 --json {options}"));
+        let run =
+            self.dir.run_line(format!("run services.toml --seed 7 --json {options}").trim_end());
         let run = run.exits(0);
         assert!(!run.err.contains("warning"), "{}\n{}", run.err, self.scenario);
         run.json()
+    }
+
+    #[track_caller]
+    fn report(&self, scenario: &str) -> String {
+        let output = self.dir.run_line(&format!("run {scenario}")).exits(0).out;
+        self.dir.read(after_label("report ", &output))
     }
 
     /// The simulated median, divided by `micros`.
@@ -63,11 +70,7 @@ fn the_tutorials_real_traces_give_their_graph_and_a_plot_of_the_fit() {
     let slower = shop.median_ratio(36_800, "--set network.latency=1ms");
     assert!(slower > 1.1, "the check must notice network time that is counted twice: {slower}");
 
-    let report = |options: &str| {
-        shop.dir.run_line(&format!("run {options}")).exits(0);
-        shop.dir.read("results/latest/report.html")
-    };
-    let page = report("services.toml");
+    let page = shop.report("services.toml --set duration=20s");
     assert!(page.contains(">observed<") && page.contains("the observed p50 is 36.8"));
-    assert!(!report("services/three-tier").contains("observed p50"));
+    assert!(!shop.report("services/three-tier").contains("observed p50"));
 }

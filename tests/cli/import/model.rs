@@ -227,8 +227,7 @@ fn names_stay_text_and_nothing_else_is_copied() {
     let imported =
         check(&traces, &["[services.graph.a-b]\n", "[services.graph.a-b-service]  # \"a.b\""]);
     assert!(imported.messages.contains("of 12 services"), "{}", imported.messages);
-    imported.dir.run_line("run services.toml").exits(0);
-    let page = imported.dir.read("results/latest/report.html");
+    let page = imported.report("services.toml --set duration=2s");
     assert!(!page.contains("</script><b>"));
     for text in [&imported.scenario, &imported.messages] {
         assert!(

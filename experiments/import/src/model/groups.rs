@@ -24,7 +24,7 @@ pub(crate) struct Detail {
     /// The traces of each entry point are divided by latency into this many bands of equal size.
     /// This preserves the correlation between the spans of a trace, as in a cold start.
     pub(crate) bands: usize,
-    /// Whether rare combinations of calls get variants too, as for a gateway with many backends.
+    /// Whether combinations of calls get variants even if they are numerous and rare.
     pub(crate) keeps_rare: bool,
 }
 

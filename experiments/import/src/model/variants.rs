@@ -101,10 +101,14 @@ fn combinations(
         }
     }
     let total = complete.len() + aborted.len();
-    let limit = if are_independent(&found, total as f64) { 0 } else { MAX_COMBINATIONS };
+    // Sampling alone causes about this distance.
+    let noise = 0.4 * (found.len().saturating_sub(2) as f64 / total.max(1) as f64).sqrt();
+    let tolerance = if grouped.keeps_rare { 0.1 } else { 0.1 + noise };
+    let limit = if dependence(&found, total as f64) > tolerance { MAX_COMBINATIONS } else { 0 };
+    let keeps_rare = grouped.keeps_rare || found.len() * 5 <= total && found.len() <= 30;
     let (mut variants, mut rest) = (Vec::new(), (0, Vec::new()));
     for (_, weight, members) in found {
-        if variants.len() < limit && (grouped.keeps_rare || weight * RARE >= total) {
+        if variants.len() < limit && (keeps_rare || weight * RARE >= total) {
             variants.push((weight, members));
         } else {
             rest.0 += weight;
@@ -115,8 +119,8 @@ fn combinations(
     variants
 }
 
-/// Whether independent probabilities reproduce the combinations to a total variation distance of 0.1.
-fn are_independent(found: &[(Combination, usize, Vec<usize>)], total: f64) -> bool {
+/// The total variation distance between the combinations and independent calls.
+fn dependence(found: &[(Combination, usize, Vec<usize>)], total: f64) -> f64 {
     let mut shares: BTreeMap<Target, f64> = BTreeMap::new();
     for (targets, weight, _) in found {
         targets.iter().for_each(|to| *shares.entry(*to).or_default() += *weight as f64 / total);
@@ -127,7 +131,7 @@ fn are_independent(found: &[(Combination, usize, Vec<usize>)], total: f64) -> bo
         };
         (*weight as f64 / total - shares.iter().map(chance).product::<f64>()).max(0.0)
     };
-    found.iter().map(excess).sum::<f64>() <= 0.1
+    found.iter().map(excess).sum()
 }
 
 /// Failures become an error rate, or a variant of their own if they take a different time.
