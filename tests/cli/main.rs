@@ -61,6 +61,7 @@ mod subcommands;
 mod support;
 mod sweep_resume;
 mod sweeps;
+mod three_tier;
 mod trace;
 mod transactions;
 mod usage_errors;
