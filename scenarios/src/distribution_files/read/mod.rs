@@ -127,7 +127,7 @@ fn rounded(nanos: u64) -> Span {
     Span(nanos.saturating_add(step / 2) / step * step)
 }
 
-fn counted(count: impl ToString, noun: &str) -> String {
+fn counted(count: impl ToString + Copy, noun: &str) -> String {
     let count = count.to_string();
     format!("{count} {noun}{}", if count == "1" { "" } else { "s" })
 }
