@@ -142,6 +142,13 @@ impl Event {
                 let ids = Vec::from_iter(batch.records().map(|(_, record)| record.id));
                 write!(f, "Appended({partition:?}, {batch:?}, ids={ids:?})")
             }
+            Observed::MetadataCommitted(metadata) => {
+                f.write_str("MetadataCommitted ")?;
+                super::text::write_metadata(metadata, f)
+            }
+            Observed::Truncated { replica, to, high_watermark } => {
+                write!(f, "Truncated {replica:?} to offset {to}, high watermark {high_watermark}")
+            }
             _ => write!(f, "{self:?}"),
         }
     }

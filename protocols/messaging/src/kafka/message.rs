@@ -13,6 +13,7 @@ use super::api::{Fetched, Request, Response};
 use super::broker::JournalEntry;
 use super::controller::MetadataStore;
 use super::network::Header;
+use super::text;
 
 pub(super) type RaftMessage = raft::Message<MetadataStore>;
 
@@ -79,6 +80,21 @@ impl protocol::Message for Message {
                 digest.word(header.correlation_id);
             }
             Frame::Synced | Frame::WrittenBack(_) => {}
+        }
+    }
+
+    fn fmt_message(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.0 {
+            Frame::Raft(message) => text::write_raft(message, f),
+            Frame::Request(header, request) => {
+                text::write_request(request, f)?;
+                write!(f, " | #{}", header.correlation_id)
+            }
+            Frame::Response(header, response) => {
+                text::write_response(response, f)?;
+                write!(f, " | #{}", header.correlation_id)
+            }
+            Frame::Synced | Frame::WrittenBack(_) => write!(f, "{self:?}"),
         }
     }
 }

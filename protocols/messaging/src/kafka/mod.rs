@@ -91,6 +91,7 @@ mod network;
 mod partition_map;
 mod producer;
 mod record;
+mod text;
 
 use rehearsal_protocols_common::disk::DAMAGED;
 use rehearsal_sim::assessment::Assessment;

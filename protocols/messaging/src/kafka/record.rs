@@ -37,6 +37,9 @@ impl TopicPartition {
         TopicPartition { topic, partition }
     }
 
+    /// The partition that the replay draws, and whose leader the fault target `leader` selects.
+    pub(super) const FIRST: TopicPartition = TopicPartition::new(0, 0);
+
     pub(super) fn is_internal(self) -> bool {
         self.topic >= OFFSETS
     }

@@ -146,4 +146,12 @@ impl protocol::Message for Message {
             message.digest(digest);
         }
     }
+
+    fn fmt_message(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        if let Message::Kafka(message) = self {
+            message.fmt_message(f)
+        } else {
+            write!(f, "{self:?}")
+        }
+    }
 }

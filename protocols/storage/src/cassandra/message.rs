@@ -1,5 +1,7 @@
 //! Messages between clients, coordinators and replicas.
 
+use std::fmt;
+
 use rehearsal_protocols_common::ballot::Ballot;
 use rehearsal_protocols_common::gossiper;
 use rehearsal_sim::history::CallId;
@@ -192,5 +194,9 @@ impl protocol::Message for Message {
 
     fn quote(&self) -> u64 {
         if let Message::Query { call, .. } = self { call.0 } else { u64::MAX }
+    }
+
+    fn fmt_message(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        super::text::write_message(self, f)
     }
 }

@@ -80,6 +80,7 @@ mod row;
 mod server;
 mod service;
 mod storage;
+mod text;
 mod values;
 
 use rehearsal_protocols_common::disk;

@@ -99,6 +99,9 @@ impl Storage {
             format!("{key:?}={:?}", key.table().reply(partition.row.value(key.table())))
         };
         view.field("first_rows", Vec::from_iter(self.stored().take(4).map(describe)).join(" "));
+        view.values(self.stored().take(3).map(|(key, partition)| {
+            (format!("{key:?}"), super::text::value(*key, &partition.row))
+        }));
         self.ring.view(view);
     }
 }

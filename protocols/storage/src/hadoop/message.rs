@@ -1,7 +1,9 @@
 //! Messages, timers, disk records and events.
 
+use std::fmt;
+
 use rehearsal_sim::kinds;
-use rehearsal_sim::protocol::{self, NodeId};
+use rehearsal_sim::protocol::{self, Kinds, NodeId};
 use rehearsal_sim::time::Span;
 
 use super::hdfs::namespace::Edit;
@@ -235,6 +237,47 @@ impl protocol::Message for Message {
             Self::Fetch { attempt, .. } => attempt.id,
             Self::Journal { epoch, .. } => *epoch,
             _ => 0,
+        }
+    }
+
+    fn fmt_message(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let kind = Self::KINDS[self.kind()];
+        match self {
+            Self::Request { request, .. } => write!(f, "{kind} {request:?}"),
+            Self::Response { response, .. } => write!(f, "{kind} {response:?}"),
+            Self::Heartbeat { .. } | Self::RenewLease { .. } | Self::Streaming(_) => {
+                f.write_str(kind)
+            }
+            Self::WriteBlock { block, downstream: nodes, .. }
+            | Self::TransferHeader(block, nodes, _)
+            | Self::Transfer(block, nodes)
+            | Self::Replicate { block, targets: nodes } => {
+                write!(f, "{kind} {block}")?;
+                if nodes.is_empty() { Ok(()) } else { write!(f, ", for {nodes:?}") }
+            }
+            Self::ReadBlock { block, .. }
+            | Self::BlockData { replica: Some(block), .. }
+            | Self::TransferWritten(block, _)
+            | Self::TransferAck(block)
+            | Self::IncrementalReport(_, block)
+            | Self::Invalidate { replica: block, .. }
+            | Self::RecoverBlock(block)
+            | Self::ReplicaFenced(block) => write!(f, "{kind} {block}"),
+            Self::BlockReport(_, blocks) => write!(f, "{kind} {} blocks", blocks.len()),
+            Self::Splits(splits) => write!(f, "{kind} {} input blocks", splits.len()),
+            Self::TaskStatus(status) => write!(f, "{kind} {status}"),
+            Self::Assignment { attempts, .. } if attempts.is_empty() => {
+                write!(f, "{kind} no tasks")
+            }
+            Self::Assignment { attempts, .. } => {
+                let tasks = Vec::from_iter(attempts.iter().map(Attempt::to_string));
+                write!(f, "{kind} {}", tasks.join(", "))
+            }
+            Self::Fetch { maps, .. } => write!(f, "{kind} output of maps {maps:?}"),
+            Self::MapOutput { parts, bytes, .. } => {
+                write!(f, "{kind} {} maps, {bytes} bytes", parts.len())
+            }
+            _ => write!(f, "{self:?}"),
         }
     }
 }

@@ -82,6 +82,11 @@ impl Barriers {
         self.newest
     }
 
+    /// Whether the barrier of that checkpoint has reached the task on an input.
+    pub(super) fn has_received(&self, input: usize) -> bool {
+        self.received.contains(&input)
+    }
+
     /// Removes and returns the snapshots whose synchronous phase has ended.
     pub(super) fn take_ready(&mut self, now: LocalTime) -> Vec<PendingSnapshot> {
         self.to_upload.extract_if(.., |pending| pending.ready_at <= now).collect()

@@ -350,6 +350,11 @@ impl Incoming {
     pub(super) fn len(&self) -> usize {
         self.waiting.len()
     }
+
+    /// Returns the number of records in those buffers.
+    pub(super) fn waiting_records(&self) -> usize {
+        self.waiting.iter().map(|buffer| buffer.records.len()).sum()
+    }
 }
 
 #[cfg(test)]

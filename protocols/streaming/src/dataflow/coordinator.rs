@@ -409,5 +409,6 @@ impl Coordinator {
         view.replay_field("job::last checkpoint", checkpoint);
         view.replay_field("job::checkpoints in progress", self.checkpoints.in_progress());
         view.replay_field("landmark::checkpoint", checkpoint);
+        view.values(self.complete.map(|(checkpoint, _)| ("last complete checkpoint", checkpoint)));
     }
 }

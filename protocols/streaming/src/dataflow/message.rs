@@ -259,6 +259,10 @@ impl protocol::Message for Message {
         }
     }
 
+    fn fmt_message(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        super::text::write_message(self, f)
+    }
+
     fn digest(&self, digest: &mut Digest) {
         let words = match self {
             Message::Hello | Message::Judged => [0; 3],

@@ -137,6 +137,7 @@ pub mod store;
 pub mod stream_properties;
 #[doc(hidden)]
 pub mod task;
+mod text;
 mod view;
 #[doc(hidden)]
 pub mod worker;

@@ -32,6 +32,16 @@ enum UploadStatus {
     Failed,
 }
 
+impl Worker {
+    /// Returns the snapshot that a task has taken for its current checkpoint, if any.
+    pub(super) fn current_snapshot(&self, task: &Task) -> Option<&Snapshot> {
+        let checkpoint = task.barriers.newest();
+        let upload = self.snapshots.get(&(checkpoint, task.id)).map(|upload| &*upload.snapshot);
+        let stored = self.bases.get(&task.id).filter(|(base, _)| *base == checkpoint);
+        upload.or(stored.map(|(_, snapshot)| &**snapshot))
+    }
+}
+
 /// The steps of a successful checkpoint, in order.
 impl Worker {
     /// Handles the coordinator's trigger: starts the checkpoint at each of this worker's sources,

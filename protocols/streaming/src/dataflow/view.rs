@@ -7,11 +7,17 @@ use rehearsal_sim::view::{Edge, Queue, View};
 use super::graph::Graph;
 use super::operator::State;
 use super::task::Task;
+use super::text;
+use super::worker::Worker;
 use crate::windowing::EventTime;
 
 /// The maximum number of task-level edges shown for one worker. Above it, edges are merged by
 /// operator.
 const MAX_EDGES: usize = 32;
+
+/// The replay draws single records up to this many channel ends per worker and records per channel.
+const MAX_CHANNEL_ENDS: usize = 6;
+const MAX_RECORDS: u64 = 99;
 
 /// The display names of a task and its neighbours. They are computed in advance because
 /// `Protocol::view` has no access to the job's configuration.
@@ -108,4 +114,41 @@ pub(super) fn show<'a>(tasks: impl Iterator<Item = &'a Task> + Clone, view: &mut
         sum.watermark = sum.watermark.into_iter().chain(edge.watermark).min();
     }
     view.edges("edges", merged.into_values());
+}
+
+/// Shows each task's state. For a small job, also shows its snapshots and the records and barriers
+/// that have passed each end of its channels. `reports/page/src/stage/flow.ts` reads these fields.
+pub(super) fn show_flow(worker: &Worker, view: &mut View) {
+    let tasks = worker.tasks.values();
+    view.tasks(tasks.clone().map(|task| match text::state(&task.state) {
+        Some(state) => format!("{}: {state}", task.labels.own),
+        None => task.labels.own.clone(),
+    }));
+    let ends: usize = tasks.clone().map(|task| task.inputs.len() + task.outputs.len()).sum();
+    let mut channels = tasks.clone().flat_map(|task| &task.outputs);
+    if ends > MAX_CHANNEL_ENDS || channels.any(|output| output.sent.records > MAX_RECORDS) {
+        return view.replay_field("stage::outputs", "many");
+    }
+    let (mut inputs, mut outputs, mut saved) = (Vec::new(), Vec::new(), Vec::new());
+    for task in tasks {
+        let TaskLabels { own, senders, receivers, .. } = &*task.labels;
+        let (checkpoint, snapshot) = (task.barriers.newest(), worker.current_snapshot(task));
+        for (index, (input, from)) in task.inputs.iter().zip(senders).enumerate() {
+            let (processed, waiting) = (input.heard.records, input.waiting_records());
+            let passed = checkpoint.saturating_sub((!task.barriers.has_received(index)).into());
+            inputs.push(format!("{from}>{own} {processed}+{waiting} |{passed}"));
+        }
+        for (index, (output, to)) in task.outputs.iter().zip(receivers).enumerate() {
+            let barrier = snapshot.map(|of| format!(" |{checkpoint}@{}", of.fed[index].records));
+            let written = output.written().records;
+            outputs.push(format!("{own}>{to} {written}{}", barrier.unwrap_or_default()));
+        }
+        let state = snapshot.and_then(|snapshot| text::state(&snapshot.state));
+        saved.extend(state.map(|state| format!("{own} |{checkpoint} {state}")));
+    }
+    for (name, list) in
+        [("stage::inputs", inputs), ("stage::outputs", outputs), ("stage::snapshots", saved)]
+    {
+        view.replay_field(name, list.join(", "));
+    }
 }

@@ -392,5 +392,6 @@ impl Worker {
         let attempts = self.deployments.values().map(|deployment| deployment.attempt.to_string());
         view.field("attempts", attempts.collect::<Vec<_>>().join(" "));
         super::view::show(self.tasks.values(), view);
+        super::view::show_flow(self, view);
     }
 }

@@ -3,15 +3,32 @@
 use rehearsal_sim::protocol::NodeStatus;
 use rehearsal_sim::view::View;
 
-use super::Broker;
+use super::{Broker, Log};
 use crate::kafka::TopicPartition;
+use crate::kafka::record::Body;
+use crate::kafka::text::Brokers;
 
-/// The partition whose leader the fault target `leader` selects.
-const FIRST: TopicPartition = TopicPartition::new(0, 0);
+/// The number of records at the end of a log that the replay labels with their keys.
+const LABELLED: u64 = 8;
+
+/// The key of the record at an offset, `C` or `A` for a transaction marker, and otherwise `-`.
+fn label(log: &Log, offset: u64) -> String {
+    let batch = log.read(offset, u64::MAX).next().filter(|batch| batch.extent.start <= offset);
+    let key = match batch.map(|batch| (&batch.body, offset - batch.extent.start)) {
+        Some((Body::Marker { commit, .. }, _)) => {
+            return if *commit { "C" } else { "A" }.to_owned();
+        }
+        Some((Body::Records(records), index)) => {
+            usize::try_from(index).ok().and_then(|index| records.get(index)?.key)
+        }
+        _ => None,
+    };
+    key.map_or("-".to_owned(), |key| format!("k{key}"))
+}
 
 impl Broker {
     pub(in crate::kafka) fn standing(&self) -> NodeStatus {
-        self.replicas.get(&FIRST).filter(|replica| !replica.is_removed).map_or(
+        self.replicas.get(&TopicPartition::FIRST).filter(|replica| !replica.is_removed).map_or(
             NodeStatus::NONE,
             |replica| NodeStatus {
                 rank: if replica.leader.is_some() { "leader" } else { "follower" },
@@ -45,7 +62,7 @@ impl Broker {
                 None => view.field(field, format_args!("{name} {log:?}")),
             }
         }
-        if let Some(replica) = self.replicas.get(&FIRST) {
+        if let Some(replica) = self.replicas.get(&TopicPartition::FIRST) {
             // The viewer numbers log cells from 1, so the last committed cell is the high
             // watermark.
             let log = &replica.log;
@@ -54,6 +71,12 @@ impl Broker {
             let cells = (log.start..log.end()).map(|offset| epoch(offset).to_string());
             view.log("log", log.start + 1, cells, log.high_watermark);
             view.epochs("records", log.end(), (log.start..log.end()).rev().map(epoch));
+            let first = log.end().saturating_sub(LABELLED).max(log.start);
+            let labels = Vec::from_iter((first..log.end()).map(|offset| label(log, offset)));
+            view.replay_field("stage::records", labels.join(" "));
+            if replica.leader.is_some() {
+                view.values([("in sync", Brokers(&replica.state.isr))]);
+            }
         }
     }
 }

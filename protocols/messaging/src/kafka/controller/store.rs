@@ -12,7 +12,7 @@ pub(in crate::kafka) struct MetadataStore(Arc<Metadata>);
 
 /// Stores the metadata if its version is newer, and returns what is then stored.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(in crate::kafka) struct Publish(pub(super) Arc<Metadata>);
+pub(in crate::kafka) struct Publish(pub(in crate::kafka) Arc<Metadata>);
 
 impl Operation for Publish {
     const KINDS: &'static [&'static str] = &["publish"];

@@ -18,6 +18,8 @@ mod pipeline;
 pub(super) mod placement;
 mod replicas;
 
+use std::fmt;
+
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::time::Span;
@@ -43,6 +45,17 @@ pub(crate) struct Block {
     /// The generation stamp, which every append and recovery raises.
     stamp: u32,
     pub(super) bytes: u32,
+}
+
+impl fmt::Display for Block {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "block {}", self.id)?;
+        if self.stamp > 0 {
+            write!(f, ", stamp {}, {} bytes", self.stamp, self.bytes)
+        } else {
+            Ok(())
+        }
+    }
 }
 
 impl Block {

@@ -332,5 +332,7 @@ impl Master {
         for (name, stage) in ["maps done", "reduces done"].into_iter().zip(&self.stages) {
             view.field(name, format_args!("{} of {}", stage.done, stage.ids.len()));
         }
+        let done = self.stages.iter().map(|stage| format!("{} of {}", stage.done, stage.ids.len()));
+        view.values(["maps done", "reduces done"].into_iter().zip(done));
     }
 }

@@ -58,3 +58,28 @@ pub(crate) struct Status {
     attempts: Vec<(Attempt, Progress)>,
     fetch_failures: Vec<(TaskId, NodeId)>,
 }
+
+impl fmt::Display for Attempt {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "task {}", self.task)
+    }
+}
+
+impl fmt::Display for Status {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.attempts.is_empty() {
+            f.write_str("idle")?;
+        }
+        for (index, (attempt, progress)) in self.attempts.iter().enumerate() {
+            write!(f, "{}{attempt} ", if index > 0 { ", " } else { "" })?;
+            match progress {
+                Progress::Input => f.write_str("reading"),
+                Progress::Computing(thousandths) => write!(f, "at {}%", thousandths / 10),
+                Progress::Succeeded(_) => f.write_str("done"),
+                Progress::Failed => f.write_str("failed"),
+            }?;
+        }
+        let mut failures = self.fetch_failures.iter();
+        failures.try_for_each(|(map, node)| write!(f, ", cannot fetch map {map} from {node:?}"))
+    }
+}

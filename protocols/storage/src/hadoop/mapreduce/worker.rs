@@ -28,6 +28,8 @@ enum Phase {
 #[derive(Debug)]
 struct Container {
     attempt: Attempt,
+    /// The partition of a reduce task.
+    partition: Option<u32>,
     phase: Phase,
     shuffle: Shuffle,
 }
@@ -45,6 +47,19 @@ impl Container {
         if self.shuffle.is_complete() {
             self.compute(reduce_bytes(fx), fx);
         }
+    }
+
+    fn label(&self) -> String {
+        let phase = match self.phase {
+            Phase::Reading => ": reading",
+            Phase::Shuffling => ": shuffling",
+            Phase::Computing { .. } => "",
+            Phase::Spilling | Phase::Writing => ": writing",
+            Phase::Succeeded => ": done",
+            Phase::Failed => ": failed",
+        };
+        let (kind, index) = self.partition.map_or(("map", self.attempt.task), |at| ("reduce", at));
+        format!("{kind} {index}{phase}")
     }
 
     fn progress(&self, now: LocalTime) -> Progress {
@@ -168,13 +183,19 @@ impl Worker {
             if self.containers.iter().any(|container| container.attempt == attempt) {
                 continue;
             }
-            let (phase, maps) = if partition(attempt.task, fx).is_some() {
+            let partition = partition(attempt.task, fx);
+            let (phase, maps) = if partition.is_some() {
                 (Phase::Shuffling, fx.config().input_blocks)
             } else {
                 self.hdfs.read(attempt.id, Request::LocateBlock(attempt.task), fx);
                 (Phase::Reading, 0)
             };
-            self.containers.push(Container { attempt, phase, shuffle: Shuffle::new(maps) });
+            self.containers.push(Container {
+                attempt,
+                partition,
+                phase,
+                shuffle: Shuffle::new(maps),
+            });
         }
         let Some(maps) = maps else { return };
         for container in self.containers.iter_mut().filter(|c| c.phase == Phase::Shuffling) {
@@ -234,5 +255,6 @@ impl Worker {
     pub(crate) fn view(&self, view: &mut View) {
         view.queue("tasks", self.containers.len(), None);
         view.field("map outputs", self.outputs.len());
+        view.tasks(self.containers.iter().map(Container::label));
     }
 }
