@@ -3,10 +3,11 @@
 import type { Scene } from "./layout";
 import { NOTHING, type Panel } from "./logs";
 import { edges, type Edge } from "./shapes";
+import { items } from "./stage/declared";
 import { Health, type Trace } from "./trace";
 import { escape, px, shorten } from "./words";
 
-interface Vertex {
+export interface Vertex {
   name: string;
   /** Who has it, and whether it still runs there. */
   home: number;
@@ -22,7 +23,7 @@ interface Vertex {
 }
 
 /** The vertices, as those who have them show them; those that nobody runs are where they were last. */
-function vertices(trace: Trace, scene: Scene): Map<string, Vertex> {
+export function vertices(trace: Trace, scene: Pick<Scene, "row" | "now">): Map<string, Vertex> {
   const found = new Map<string, Vertex>();
   const add = (home: number, runs: boolean, all: Edge[]) => {
     const known = new Set(found.keys());
@@ -49,9 +50,9 @@ function vertices(trace: Trace, scene: Scene): Map<string, Vertex> {
   return found;
 }
 
-/** Puts each vertex behind all that feed it, and those of a column below each other. */
-function place(found: Map<string, Vertex>, size: number, font: number): { wide: number; width: number; height: number } {
-  // Nobody feeds himself around a circle; if he does, the rounds end all the same.
+/** Puts each vertex in a column after all that feed it. */
+export function inColumns(found: Map<string, Vertex>): Vertex[][] {
+  // The number of rounds is bounded in case the graph has a cycle.
   for (let round = 0, moved = true; moved && round < found.size; round++) {
     moved = false;
     for (const vertex of found.values()) {
@@ -61,10 +62,20 @@ function place(found: Map<string, Vertex>, size: number, font: number): { wide: 
   }
   const columns: Vertex[][] = [];
   for (const vertex of found.values()) (columns[vertex.column] ??= []).push(vertex);
+  for (const column of columns) column?.sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
+  return columns;
+}
+
+/** What a worker declares about a task: the text after `NAME: ` in its list of tasks. */
+export function taskState(trace: Trace, { name, home }: Vertex, row: number): string {
+  return items(trace.fields(home, row), "tasks").find((task) => task.startsWith(`${name}: `))?.slice(name.length + 2) ?? "";
+}
+
+function place(found: Map<string, Vertex>, size: number, font: number): { wide: number; width: number; height: number } {
+  const columns = inColumns(found);
   // Names of eight letters have room.
   const step = Math.max(font * 8.6, size / columns.length);
   const slot = font * 1.35;
-  for (const column of columns) column?.sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
   const high = (vertex: Vertex) => Math.max(font * 3.5, vertex.inputs.length * slot + 4);
   const heights = columns.map((column) => column.reduce((sum, vertex) => sum + high(vertex) + font * 1.1, 0));
   const height = Math.max(...heights);
@@ -108,7 +119,7 @@ export function graphPanel(trace: Trace, scene: Scene, size: number): Panel {
       }
       boxes += waiting(edge, vertex.x, y - slot / 2 + 1, font * 2.1, slot - 2, font, isFull, vertex.runs);
     });
-    boxes += box(trace, vertex, wide, font);
+    boxes += box(trace, vertex, wide, font, taskState(trace, vertex, scene.row));
   }
   const title = `<text class="about" x="0" y="${px(font * 1.5)}">Tasks, input buffers and watermarks (wm)</text>`;
   return { drawn: `<g class="graph">${title}<g transform="translate(0 ${px(font * 2)})">${lines}${boxes}</g></g>`, height: height + font * 2.6, width };
@@ -141,14 +152,14 @@ function waiting(edge: Edge, x: number, y: number, wide: number, high: number, f
   );
 }
 
-function box(trace: Trace, vertex: Vertex, wide: number, font: number): string {
+function box(trace: Trace, vertex: Vertex, wide: number, font: number, declared: string): string {
   const { y, height, inputs } = vertex;
   const x = vertex.x + (inputs.length ? font * 2.1 + 3 : 0);
   const room = vertex.x + wide - x;
   const middle = x + room / 2;
   const barrier = Math.max(...inputs.map((edge) => edge.barrier ?? -1));
   const watermarks = inputs.flatMap((edge) => edge.watermark ?? []);
-  const state = !vertex.runs ? "stopped" : vertex.waits ? "backpressure" : barrier >= 0 ? `barrier ${barrier}` : watermarks.length ? `wm ${(Math.min(...watermarks) / 1_000).toFixed(1)} s` : "";
+  const state = !vertex.runs ? "stopped" : vertex.waits ? "backpressure" : barrier >= 0 ? `barrier ${barrier}` : watermarks.length ? `wm ${(Math.min(...watermarks) / 1_000).toFixed(1)} s` : declared;
   const text = (kind: string, line: number, said: string) =>
     `<text class="${kind}" x="${px(middle)}" y="${px(y + height / 2 + line * font)}" font-size="${px(Math.max(font * 0.68, Math.min(font * (kind === "name" ? 0.95 : 0.82), room / (said.length * 0.6))))}">${escape(shorten(said, room / (font * 0.39)))}</text>`;
   const home = trace.name(vertex.home);

@@ -52,10 +52,10 @@ export function ringPanel(trace: Trace, scene: Scene, nodes: number[], size: num
   const { now, before } = found;
   const font = scene.font;
   const columns = now.owners.length > 16 ? 2 : 1;
-  const keys = font * 7.4 * columns;
+  const keys = font * 8.2 * columns;
   const wide = font * 2;
   const r = Math.max(font * 4, Math.min((size - keys - wide) / 2 - font * 1.4, font * 11));
-  const [cx, cy] = [r + wide / 2 + font * 0.8, font * 2.2 + r + wide / 2 + font * 0.7];
+  const [cx, cy] = [r + wide / 2 + font * 0.8, font * 2.6 + r + wide / 2 + font * 0.7];
   const count = now.places.length;
   const arc = (kind: string, radius: number, from: number, to: number, title = "") => {
     const at = (place: number) => {
@@ -82,13 +82,13 @@ export function ringPanel(trace: Trace, scene: Scene, nodes: number[], size: num
   const text = (kind: string, x: number, y: number, said: string, big = 1) =>
     `<text class="${kind}" x="${px(x)}" y="${px(y)}" font-size="${px(font * big)}">${escape(said)}</text>`;
   const middle = many
-    ? text("many", cx, cy + font * 0.1, `${many} of ${count}`, 1.7) + text("inside", cx, cy + font * 1.5, "keys moved") + text("inside", cx, cy + font * 2.8, `at ${instant(found.since, 1e7)}`)
+    ? text("many", cx, cy + font * 0.1, `${many} of ${count}`, 1.45) + text("inside", cx, cy + font * 1.5, "keys moved") + text("inside", cx, cy + font * 2.8, `at ${instant(found.since, 1e7)}`)
     : text("many", cx, cy + font * 0.1, String(count), 1.7) + text("inside", cx, cy + font * 1.5, "sampled keys");
   const rows = Math.ceil(now.owners.length / columns);
   const high = Math.min(font * 1.7, (2 * r + wide) / rows);
   const left = size - keys + font * 0.4;
   const legend = now.owners.map((owner, place) => {
-    const [x, y] = [left + Math.floor(place / rows) * font * 7.4, cy - (rows * high) / 2 + (place % rows) * high];
+    const [x, y] = [left + Math.floor(place / rows) * font * 8.2, cy - (rows * high) / 2 + (place % rows) * high];
     const [has, had] = [now, before].map((of) => of?.places.filter((one) => one === place).length ?? 0) as [number, number];
     const swatch = `<rect class="swatch ${colour(place)}" x="${px(x)}" y="${px(y)}" width="${px(font * 1.1)}" height="${px(font)}" rx="2"/>`;
     const stripe = place >= COLOURS ? `<path class="stripe" d="M${px(x)} ${px(y + font / 2)}h${px(font * 1.1)}"/>` : "";
@@ -96,7 +96,7 @@ export function ringPanel(trace: Trace, scene: Scene, nodes: number[], size: num
     const change = many && has !== had ? ` ${has > had ? "+" : "−"}${Math.abs(has - had)}` : "";
     return (
       `<g class="${has ? "" : "gone"}" data-node="${node}">${has ? swatch + stripe : ""}${text("owner", x + font * 1.5, y + font * 0.86, shorten(owner, 5))}` +
-      `${text("has", x + font * 4.5, y + font * 0.86, String(has))}${text("change", x + font * 4.7, y + font * 0.86, change)}</g>`
+      `${text("has", x + font * 5.2, y + font * 0.86, String(has))}${text("change", x + font * 5.4, y + font * 0.86, change)}</g>`
     );
   });
   const title = text("about", 0, font * 1.5, `${trace.name(found.node)}: placement of ${found.name}`);

@@ -9,6 +9,7 @@ import { edges, log, queues, ring } from "../shapes";
 import { escape, px } from "../words";
 import { STAGE, timestamps } from "./declared";
 import { events } from "./events";
+import { smallJob } from "./job";
 import { load } from "./load";
 import { network } from "./network";
 import { places, type Places } from "./places";
@@ -97,7 +98,7 @@ export class Picture {
       case "ring":
         return fitted((scene) => ringPanel(trace, scene, [...trace.facts.nodes.keys()], width), moment, Math.min(20, width / 26), width, height);
       case "job":
-        return fitted((scene) => graphPanel(trace, scene, width), moment, Math.min(26, width / 26), width, height);
+        return smallJob(run, moment, width, height) ?? fitted((scene) => graphPanel(trace, scene, width), moment, Math.min(26, width / 26), width, height);
       default: {
         const key = `${width} ${height}`;
         if (this.placed?.key !== key) this.placed = { key, places: places(run, this.samples, width, height) };
