@@ -13,6 +13,14 @@ pub struct KeyValue {
     values: SortedMap<u64, Value>,
 }
 
+impl KeyValue {
+    /// The keys that operations have accessed, in ascending order, with their values.
+    #[doc(hidden)]
+    pub fn values(&self) -> impl DoubleEndedIterator<Item = (u64, &Value)> {
+        self.values.iter().map(|(key, value)| (*key, value))
+    }
+}
+
 impl Machine for KeyValue {
     type Service = KeyValueService;
     const RAFT: &'static str = "raft";

@@ -137,6 +137,11 @@ impl Acceptor {
         let last = self.instances.get(&self.last_key);
         let promised = last.map_or(Ballot::ZERO, |instance| instance.promised);
         let proposal = last.and_then(|instance| instance.accepted);
+        let value = proposal.map_or("none".to_owned(), |(_, value)| format!("value {value}"));
+        let key = (self.last_key != 0).then(|| ("key", format!("k{}", self.last_key)));
+        view.values(
+            key.into_iter().chain([("promised", format!("{promised:?}")), ("accepted", value)]),
+        );
         let proposal = proposal.map(|(ballot, value)| format!("{value} @ {ballot:?}"));
         view.replay_field("acceptor::key", format_args!("k{}", self.last_key));
         view.replay_field("acceptor::promised ballot", format_args!("{promised:?}"));

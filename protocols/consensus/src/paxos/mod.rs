@@ -72,7 +72,7 @@ use rehearsal_sim::effects::Effects;
 use rehearsal_sim::invariant::Invariant;
 use rehearsal_sim::kinds;
 use rehearsal_sim::protocol::{
-    self, Boot, Input, NodeStatus, Probe, Protocol, Reachability, RoleInfo, explorable,
+    self, Boot, Input, Kinds as _, NodeStatus, Probe, Protocol, Reachability, RoleInfo, explorable,
 };
 use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::uses::{Feature, Uses};
@@ -206,6 +206,36 @@ impl protocol::Message for Message {
                 words(&ballot.digest_fields());
             }
             Message::Query { key } => words(&[key]),
+        }
+    }
+
+    /// Puts the value first, and omits key 0: `Accept value 7, ballot 1.proposer1`.
+    fn fmt_message(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (Message::Prepare { key, .. }
+        | Message::Promise { key, .. }
+        | Message::Reject { key, .. }
+        | Message::Accept { key, .. }
+        | Message::Accepted { key, .. }
+        | Message::Query { key }) = *self;
+        f.write_str(Self::KINDS[self.kind()])?;
+        if key != 0 {
+            write!(f, " k{key}")?;
+        }
+        match *self {
+            Message::Prepare { ballot, .. } => write!(f, " ballot {ballot:?}"),
+            Message::Promise { ballot, accepted: Some((earlier, value)), .. } => {
+                write!(f, " {ballot:?}, has value {value} from {earlier:?}")
+            }
+            Message::Promise { ballot, accepted: None, .. } => {
+                write!(f, " {ballot:?}, has no value")
+            }
+            Message::Reject { ballot, promised, .. } => {
+                write!(f, " {ballot:?}, promised {promised:?}")
+            }
+            Message::Accept { ballot, value, .. } | Message::Accepted { ballot, value, .. } => {
+                write!(f, " value {value}, ballot {ballot:?}")
+            }
+            Message::Query { .. } => Ok(()),
         }
     }
 }

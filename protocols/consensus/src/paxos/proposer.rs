@@ -46,6 +46,48 @@ struct Attempt {
     preemptions: u32,
     /// The number of acceptors in the cluster.
     acceptors: usize,
+    /// The number of promises that phase 1 needs.
+    prepare_quorum: usize,
+    /// The number of acceptances that phase 2 needs.
+    accept_quorum: usize,
+}
+
+impl Attempt {
+    fn new(fx: &Fx<'_>) -> Attempt {
+        let acceptors = fx.all(Role::Acceptor).count();
+        let quorums = fx.config().quorums(acceptors);
+        Attempt {
+            calls: VecDeque::new(),
+            ballot: Ballot::ZERO,
+            phase: Phase::BackingOff,
+            preemptions: 0,
+            acceptors,
+            prepare_quorum: quorums.prepare as usize,
+            accept_quorum: quorums.accept as usize,
+        }
+    }
+
+    fn view(&self, view: &mut View) {
+        view.field("ballot", format!("{:?}", self.ballot));
+        let ballot = ("ballot", format!("{:?}", self.ballot));
+        match &self.phase {
+            Phase::Preparing(promises) => {
+                view.field("promises", promises.len());
+                view.values([ballot]);
+                view.tally("promises", promises.len(), self.prepare_quorum, self.acceptors);
+            }
+            Phase::Accepting(value, accepted) => {
+                view.field("asks_for", value);
+                view.field("accepted", accepted.len());
+                view.values([ballot, ("proposes", format!("value {value}"))]);
+                view.tally("accepts", accepted.len(), self.accept_quorum, self.acceptors);
+            }
+            Phase::BackingOff => {
+                view.field("outbid", self.preemptions);
+                view.values([("rejected", ballot.1)]);
+            }
+        }
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -77,13 +119,7 @@ impl Proposer {
         }
         let key = operation.key();
         let is_first = !self.attempts.contains_key(&key);
-        let attempt = self.attempts.entry(key).or_insert_with(|| Attempt {
-            calls: VecDeque::new(),
-            ballot: Ballot::ZERO,
-            phase: Phase::BackingOff,
-            preemptions: 0,
-            acceptors: fx.all(Role::Acceptor).count(),
-        });
+        let attempt = self.attempts.entry(key).or_insert_with(|| Attempt::new(fx));
         attempt.calls.push_back((id, operation));
         if is_first {
             self.send_prepare(key, fx);
@@ -148,7 +184,7 @@ impl Proposer {
             return;
         }
         promises.insert(from, accepted);
-        if promises.len() < fx.config().quorums(attempt.acceptors).prepare as usize {
+        if promises.len() < attempt.prepare_quorum {
             return;
         }
         let reported: Vec<(Ballot, u64)> = promises.values().copied().flatten().collect();
@@ -204,7 +240,7 @@ impl Proposer {
             return;
         }
         accepted.insert(from);
-        let needed = fx.config().quorums(attempt.acceptors).accept as usize;
+        let needed = attempt.accept_quorum;
         let needed = mutant!(fx, Bug::ProposerHalfQuorum, needed, attempt.acceptors.div_ceil(2));
         if accepted.len() < needed {
             return;
@@ -254,16 +290,13 @@ impl Proposer {
     }
 
     pub(super) fn view(&self, view: &mut View) {
-        for attempt in self.attempts.values().take(1) {
-            view.field("ballot", format!("{:?}", attempt.ballot));
-            match &attempt.phase {
-                Phase::Preparing(promises) => view.field("promises", promises.len()),
-                Phase::Accepting(value, accepted) => {
-                    view.field("asks_for", value);
-                    view.field("accepted", accepted.len());
-                }
-                Phase::BackingOff => view.field("outbid", attempt.preemptions),
-            }
+        match self.attempts.values().next() {
+            Some(attempt) => attempt.view(view),
+            None => view.values(self.decided.iter().map(|(key, value)| {
+                let name =
+                    if *key == 0 { "chosen".to_owned() } else { format!("chosen for k{key}") };
+                (name, format!("value {value}"))
+            })),
         }
         view.field("waiting", self.attempts.len());
         view.field("decided", format!("{:?}", self.decided));

@@ -49,6 +49,22 @@ impl Active {
         self.send(fx);
     }
 
+    fn view(&self, view: &mut View) {
+        let (id, total) = (self.txn.id, self.txn.participants.len());
+        view.field("oldest", format_args!("{id:?} {:?}", self.phase));
+        let (state, replies) = match self.phase {
+            Phase::Voting => ("voting", Some("yes votes")),
+            Phase::Logging => ("logging", None),
+            Phase::PreCommitting => ("pre-commit", None),
+            Phase::Querying => ("unknown", None),
+            Phase::Committing => (Decision::Commit.outcome(), Some("acks")),
+        };
+        view.values([(format_args!("{id:?}"), state)]);
+        if let Some(replies) = replies {
+            view.tally(replies, total - self.awaited.len(), total, total);
+        }
+    }
+
     fn send(&self, fx: &mut Fx<'_>) {
         let id = self.txn.id;
         let message = match self.phase {
@@ -264,8 +280,13 @@ impl Coordinator {
 
     pub(super) fn view(&self, view: &mut View) {
         view.queue("active", self.active.len(), None);
-        if let Some((id, active)) = self.active.first_key_value() {
-            view.field("oldest", format_args!("{id:?} {:?}", active.phase));
+        if let Some((_, active)) = self.active.first_key_value() {
+            return active.view(view);
         }
+        let replicated = self.raft.as_ref().and_then(ReplicatedLog::latest_decision);
+        let own = TxnId::last_entry(&self.results).map(|(id, result)| (id, result.0));
+        view.values(
+            replicated.max(own).map(|(id, decision)| (format!("{id:?}"), decision.outcome())),
+        );
     }
 }

@@ -1,14 +1,15 @@
 //! Messages, timers, log records and events.
 
+use std::fmt;
 use std::sync::Arc;
 
 use rehearsal_protocols_common::events::consensus;
 use rehearsal_protocols_common::kv::KeyValue;
 use rehearsal_protocols_consensus::raft;
 use rehearsal_sim::check::transactions::MicroOp;
-use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::kinds;
+use rehearsal_sim::protocol::{self, NodeId};
 use rehearsal_sim::time::LocalTime;
-use rehearsal_sim::{kinds, message};
 
 use super::config::Mode;
 use super::saga::Progress;
@@ -25,6 +26,13 @@ impl Decision {
         match self {
             Decision::Abort => Message::Abort(id),
             Decision::Commit => Message::Commit(id),
+        }
+    }
+
+    pub(super) fn outcome(self) -> &'static str {
+        match self {
+            Decision::Abort => "aborted",
+            Decision::Commit => "committed",
         }
     }
 }
@@ -71,10 +79,24 @@ pub(crate) enum Message {
     Step(Arc<Txn>),
     Compensate(Arc<Txn>),
 }
-message!(Message {
+kinds!(Message {
     in Raft(raft::Message<KeyValue>), Begin, Begun, Submit, Result, Prepare, Yes, No, Commit, Abort,
     Ack, Query, PreCommit, PreAbort, PreAck, StateRequest, State, Step, Compensate
 });
+
+impl protocol::Message for Message {
+    fn fmt_message(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Message::Raft(message) => message.fmt_message(f),
+            Message::Result(id, (decision, _)) => write!(f, "Result {id:?} {}", decision.outcome()),
+            Message::Yes(id, MicroOp::ReadList { values: Some(values), .. }) => {
+                write!(f, "Yes {id:?} read {values:?}")
+            }
+            Message::Yes(id, _) => write!(f, "Yes({id:?})"),
+            _ => fmt::Debug::fmt(self, f),
+        }
+    }
+}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Timer {

@@ -9,7 +9,7 @@ use rehearsal_sim::view::View;
 
 use super::bugs::Bug;
 use super::message::{Decision, Event, Message, Record, Timer};
-use super::service::{Txn, TxnId};
+use super::service::{Txn, TxnId, key_of};
 use super::store::Store;
 use super::{Fx, Transactions, saga};
 
@@ -191,5 +191,11 @@ impl Participant {
     pub(super) fn view(&self, view: &mut View) {
         view.queue("in doubt", self.store.prepared.len(), None);
         view.queue("waiting for locks", self.waiting.len(), None);
+        if let Some((id, prepared)) = self.store.prepared.first_key_value() {
+            let lock = prepared.lock.map(|row| (format!("k{}", key_of(row)), "locked"));
+            view.values([(format!("{id:?}"), "voted yes")].into_iter().chain(lock));
+        } else if let Some((id, decision)) = self.store.latest_decision() {
+            view.values([(format_args!("{id:?}"), decision.outcome())]);
+        }
     }
 }

@@ -48,6 +48,14 @@ impl ReplicatedLog {
         self.0.standing()
     }
 
+    /// The decision with the highest transaction ID that this replica has applied.
+    pub(super) fn latest_decision(&self) -> Option<(TxnId, Decision)> {
+        let Raft::Server(server) = &*self.0 else { return None };
+        let (key, value) = server.machine().values().next_back()?;
+        let decision = if value.tokens() == [COMMIT] { Decision::Commit } else { Decision::Abort };
+        Some((TxnId(key.try_into().ok()?), decision))
+    }
+
     pub(super) fn step(&mut self, input: Input<Raft>, fx: &mut Fx<'_>) {
         with_raft(fx, |fx| self.0.step(input, fx));
     }

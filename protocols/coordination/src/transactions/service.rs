@@ -19,6 +19,11 @@ pub(super) fn row(access: &MicroOp) -> u64 {
     access.key() % ROWS
 }
 
+/// The workload's key for a row.
+pub(super) fn key_of(row: u64) -> u64 {
+    row / 100
+}
+
 /// A transaction on one key of each participant. The invariants check its result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Request {
@@ -78,6 +83,12 @@ impl TxnId {
             table.resize_with(index + 1, T::default);
         }
         &mut table[index]
+    }
+
+    /// The last entry of such a table, if it is filled.
+    pub(super) fn last_entry<T>(table: &[Option<T>]) -> Option<(TxnId, &T)> {
+        let entry = table.last()?.as_ref()?;
+        Some((TxnId((table.len() - 1).try_into().ok()?), entry))
     }
 }
 

@@ -71,6 +71,11 @@ impl Store {
         *self.decisions.get(id.0 as usize)?
     }
 
+    /// The decided transaction with the highest ID.
+    pub(super) fn latest_decision(&self) -> Option<(TxnId, Decision)> {
+        TxnId::last_entry(&self.decisions).map(|(id, decision)| (id, *decision))
+    }
+
     pub(super) fn committed(&self) -> Vec<TxnId> {
         let ids = (0..).map(TxnId).take(self.decisions.len());
         ids.filter(|id| self.decision(*id) == Some(Decision::Commit)).collect()

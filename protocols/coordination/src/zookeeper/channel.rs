@@ -57,6 +57,10 @@ impl protocol::Message for Frame {
         };
         u32::try_from(64 + payload).unwrap_or(u32::MAX)
     }
+
+    fn fmt_message(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.message.fmt_data_first(f)
+    }
 }
 
 /// One end of a socket.

@@ -189,6 +189,28 @@ pub(crate) enum Message {
         token: u64,
     },
 }
+
+impl Message {
+    /// Like `Debug`, but a read or write of a znode's data comes before the IDs.
+    pub(super) fn fmt_data_first(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Message::Request { xid, request: Request::Update(Update::Data(operation)) } => {
+                write!(f, "Request {operation:?} | xid={xid}")
+            }
+            Message::Request { xid, request: Request::Query(Query::GetData { key, watch }) } => {
+                write!(f, "Request get(k{key}) | xid={xid}{}", if *watch { " watch" } else { "" })
+            }
+            Message::Response { xid, zxid, response: Response::Data { key, version, reply } } => {
+                write!(f, "Response k{key} {reply:?} | version={version} xid={xid} zxid={zxid:?}")
+            }
+            Message::Proposal(Transaction { zxid, update: Update::Data(operation), .. }) => {
+                write!(f, "Proposal {operation:?} | zxid={zxid:?}")
+            }
+            _ => fmt::Debug::fmt(self, f),
+        }
+    }
+}
+
 kinds!(Message {
     Notification,
     FollowerInfo,

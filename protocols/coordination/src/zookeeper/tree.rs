@@ -7,6 +7,7 @@ use rehearsal_protocols_common::state_machine::Machine;
 use rehearsal_sim::service::Operation;
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::Span;
+use rehearsal_sim::view::View;
 
 use super::message::{Response, SessionId, Transaction, Update, Zxid};
 
@@ -79,6 +80,15 @@ impl Tree {
 
     pub(super) fn get(&mut self, key: u64) -> Response {
         self.execute(kv::Operation::Get { key }, &mut |_| {})
+    }
+
+    /// Shows the first znodes with their data, and the session that holds the lock.
+    pub(super) fn view(&self, view: &mut View) {
+        let holder = self.children.first();
+        let lock = holder.map(|child| ("/lock".to_owned(), format!("{:?}", child.session)));
+        let data = self.data.values();
+        let data = data.map(|(key, value)| (format!("{:?}", Path::Key(key)), format!("{value:?}")));
+        view.values(lock.into_iter().chain(data));
     }
 
     /// The number of writes to a znode, or `None` if it does not exist.

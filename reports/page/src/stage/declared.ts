@@ -31,11 +31,14 @@ const cache = new WeakMap<Trace, Timestamp[]>();
 
 /** Every event that has a timestamp, in order. */
 export function timestamps(trace: Trace): Timestamp[] {
-  const { c } = trace;
-  let found = cache.get(trace);
-  if (found) return found;
-  cache.set(trace, (found = []));
-  const field = c.fields.indexOf(`${STAGE}timestamp`);
+  if (!cache.has(trace)) cache.set(trace, changes(trace, "timestamp"));
+  return cache.get(trace)!;
+}
+
+/** Every new value of a declared view, in order. */
+export function changes({ c }: Trace, name: "timestamp" | "values"): Timestamp[] {
+  const found: Timestamp[] = [];
+  const field = c.fields.indexOf(STAGE + name);
   for (let change = 0; change < c.changes; change++) {
     if (c.changeField[change] !== field || c.changePattern[change] < 0) continue;
     const row = c.changeRow[change];

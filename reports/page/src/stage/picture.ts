@@ -31,7 +31,7 @@ const GAP = 18;
 /** The height of the line that names the active faults. */
 const FAULTS_HEIGHT = 24;
 /** The share of the width that a view takes beside the first one. */
-const SHARES: Record<string, number> = { logs: 0.33, ring: 0.4, queues: 0.36, load: 0.38, job: 0.55, events: 0.5, cluster: 0.5 };
+const SHARES: Record<string, number> = { logs: 0.33, ring: 0.4, queues: 0.36, load: 0.38, job: 0.55, cluster: 0.5 };
 /** A run with this many operations has enough for rates and percentiles. */
 const BUSY = 200;
 
@@ -51,6 +51,8 @@ function areas(views: string[], width: number, height: number): Area[] {
     const unit = (height - GAP * (some.length - 1)) / some.reduce((sum, view) => sum + weight(view), 0);
     return some.map((view, index) => ({ view, x, y: some.slice(0, index).reduce((sum, above) => sum + weight(above) * unit + GAP, 0), width: room, height: weight(view) * unit }));
   };
+  // Timelines need the whole width.
+  if (others.includes("events")) return stack(views, 0, width, () => 1);
   if (others.length === 0 || width < NARROW) return stack(views, 0, width, (view) => (view === "cluster" ? 1.6 : 1));
   const side = width * Math.max(...others.map((view) => SHARES[view]));
   return [{ view: first, x: 0, y: 0, width: width - side - GAP, height }, ...stack(others, width - side, side, () => 1)];

@@ -25,6 +25,8 @@ mod collector;
 mod config;
 mod invariants;
 
+use std::fmt;
+
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::invariant::Invariant;
@@ -54,8 +56,8 @@ pub struct EventId {
     pub nth: u64,
 }
 
-impl std::fmt::Debug for EventId {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+impl fmt::Debug for EventId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:?}.{}", self.process, self.nth)
     }
 }
@@ -120,6 +122,17 @@ impl protocol::Message for Message {
         digest.word(stamp.lamport);
         stamp.vector.iter().for_each(|count| digest.word(*count));
     }
+
+    fn fmt_message(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Message::Word(Stamp { vector, lamport, .. }) => {
+                write!(f, "Word sent at {vector:?}, Lamport {lamport}")
+            }
+            Message::Report(Stamp { moment, vector, .. }) => {
+                write!(f, "Report event {moment:?} at {vector:?}")
+            }
+        }
+    }
 }
 
 /// Fires when the scripted event at this index of [`Config::plan`] is due.
@@ -173,10 +186,28 @@ pub enum Clocks {
 const _: () = explorable::<Clocks>();
 
 /// The logical clocks of a process. They are persisted so that a restart never reuses a timestamp.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Process {
     lamport: u64,
     vector: Vec<u64>,
+    /// The selected clock and the wall clock reading of the latest event since boot. Only the view
+    /// uses it, and it is not persisted.
+    latest: Option<(Order, LocalTime)>,
+}
+
+/// Formats only the persistent fields, because scripts print a process as its disk record.
+#[expect(clippy::missing_fields_in_debug)]
+impl fmt::Debug for Process {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Process { lamport, vector, .. } = self;
+        f.debug_struct("Process").field("lamport", lamport).field("vector", vector).finish()
+    }
+}
+
+/// Formats a wall clock reading as a time of day: `01:46:41.005`.
+fn time_of_day(wall: LocalTime) -> String {
+    let (seconds, millis) = (wall.0 / 1_000_000_000, wall.0 / 1_000_000 % 1_000);
+    format!("{:02}:{:02}:{:02}.{millis:03}", seconds / 3_600 % 24, seconds / 60 % 60, seconds % 60)
 }
 
 type Fx<'a> = Effects<'a, Clocks>;
@@ -194,7 +225,8 @@ impl Process {
             lamport: self.lamport,
             vector: self.vector.clone(),
         };
-        fx.rewrite(vec![self.clone()]);
+        fx.rewrite(vec![Process { latest: None, ..self.clone() }]);
+        self.latest = Some((order, stamp.wall));
         fx.emit_synced(Event::Happened {
             place: stamp.place(order),
             vector: stamp.vector.clone(),
@@ -230,6 +262,19 @@ impl Process {
         }
         let index = usize::try_from(fx.pick(others.len() as u64)).expect("an index fits in usize");
         self.send(others[index], fx);
+    }
+
+    fn view(&self, view: &mut View) {
+        let Process { lamport, vector, latest } = self;
+        view.field("lamport", lamport);
+        view.field("vector", format!("{vector:?}"));
+        let Some((order, wall)) = *latest else { return };
+        let wall = time_of_day(wall);
+        view.replay_field("wall_clock", &wall);
+        match order {
+            Order::WallClock => view.timestamp(format_args!("{vector:?} | {wall}")),
+            Order::Lamport => view.timestamp(format_args!("{vector:?} | Lamport {lamport}")),
+        }
     }
 }
 
@@ -273,7 +318,7 @@ impl Protocol for Clocks {
             fx.arm(Timer::Plan(index), scripted.at);
         }
         let count = fx.all(Role::Process).count();
-        Clocks::Process(Process { lamport: 0, vector: vec![0; count] })
+        Clocks::Process(Process { lamport: 0, vector: vec![0; count], latest: None })
     }
 
     fn step(&mut self, input: Input<Clocks>, fx: &mut Fx<'_>) {
@@ -303,12 +348,15 @@ impl Protocol for Clocks {
         run.scheduled("plan steps", config.plan.iter().map(|step| step.at));
     }
 
+    fn fmt_event(event: &Event, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Event::Happened { place, vector, cause } = event;
+        write!(f, "Happened {:?} at {vector:?}", place.moment)?;
+        cause.map_or(Ok(()), |cause| write!(f, ", caused by {:?}", cause.moment))
+    }
+
     fn view(&self, view: &mut View) {
         match self {
-            Clocks::Process(process) => {
-                view.field("lamport", process.lamport);
-                view.field("vector", format!("{:?}", process.vector));
-            }
+            Clocks::Process(process) => process.view(view),
             Clocks::Historian(historian) => historian.view(view),
             Clocks::Damaged => {}
         }

@@ -182,6 +182,16 @@ impl Watcher {
         fx.gauge("last_suspicion_ns", i64::try_from(fx.now().0).unwrap_or(i64::MAX));
         fx.emit(Event::Suspects { server, at: fx.now() });
     }
+
+    fn view(&self, view: &mut View) {
+        view.field("suspects", format!("{:?}", self.suspects));
+        // Suspected servers take precedence, because only four fit on the stage.
+        let suspected = self.suspects.iter().map(|server| (server, "suspected"));
+        let trusted = self.histories.keys().filter(|server| !self.suspects.contains(*server));
+        let all = suspected.chain(trusted.map(|server| (server, "trusted")));
+        let shown: SortedMap<_, _> = all.take(4).collect();
+        view.values(shown.iter().map(|(server, opinion)| (format!("{server:?}"), opinion)));
+    }
 }
 
 /// Sets every server's timeout to its initial value.
@@ -251,7 +261,7 @@ impl Protocol for Heartbeat {
 
     fn view(&self, view: &mut View) {
         if let Heartbeat::Watcher(watcher) = self {
-            view.field("suspects", format!("{:?}", watcher.suspects));
+            watcher.view(view);
         }
     }
 }

@@ -23,6 +23,8 @@
 mod bugs;
 mod invariants;
 
+use std::fmt;
+
 use rehearsal_protocols_common::limits;
 use rehearsal_sim::check::model::{Counter, CounterOp, CounterReply, Keyed};
 use rehearsal_sim::effects::Effects;
@@ -108,6 +110,15 @@ impl protocol::Message for Message {
             }
         }
     }
+
+    fn fmt_message(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Message::Request { number, operation } => {
+                write!(f, "Request id={number} {operation:?}")
+            }
+            Message::Answer { number, reply } => write!(f, "Answer id={number} {reply:?}"),
+        }
+    }
 }
 
 /// A client's timeout for the request with this ID.
@@ -154,6 +165,8 @@ const _: () = explorable::<Rpc>();
 pub struct Server {
     counters: SortedMap<u64, i64>,
     replies: SortedMap<(NodeId, u64), CounterReply>,
+    /// Whether `replies` is used to answer duplicates.
+    deduplicates: bool,
 }
 
 /// A client's pending requests.
@@ -172,10 +185,8 @@ impl Server {
     /// gets the stored reply instead of being executed again.
     fn serve(&mut self, request: Request, fx: &mut Fx<'_>) {
         let Request { client, number, .. } = request;
-        let stored_reply = match fx.config().semantics {
-            Semantics::ExactlyOnce => self.replies.get(&(client, number)).copied(),
-            Semantics::AtMostOnce | Semantics::AtLeastOnce => None,
-        };
+        let stored_reply =
+            self.replies.get(&(client, number)).copied().filter(|_| self.deduplicates);
         fx.count("answered_before", u64::from(stored_reply.is_some()));
         let reply = stored_reply.unwrap_or_else(|| {
             fx.append(request);
@@ -197,7 +208,8 @@ impl Server {
 
     /// Rebuilds the counters and the deduplication table by replaying the log.
     fn boot(records: &[&Request], fx: &mut Fx<'_>) -> Server {
-        let mut server = Server::default();
+        let deduplicates = fx.config().semantics == Semantics::ExactlyOnce;
+        let mut server = Server { deduplicates, ..Server::default() };
         for request in records {
             let reply = server.apply(**request);
             mutant!(
@@ -211,6 +223,25 @@ impl Server {
         }
         fx.gauge("counted", server.counters.values().sum());
         server
+    }
+
+    fn view(&self, view: &mut View) {
+        view.field("counters", format!("{:?}", self.counters));
+        let counters = self.counters.iter().take(3);
+        let mut values: Vec<_> =
+            counters.map(|(key, count)| (format!("counter k{key}"), count.to_string())).collect();
+        if values.is_empty() {
+            values.push(("counters".to_owned(), "0".to_owned()));
+        }
+        if self.deduplicates {
+            values.push(match self.replies.iter().next() {
+                Some(((_, number), reply)) if self.replies.len() == 1 => {
+                    (format!("saved for id {number}"), format!("{reply:?}"))
+                }
+                _ => ("saved answers".to_owned(), self.replies.len().to_string()),
+            });
+        }
+        view.values(values);
     }
 }
 
@@ -319,7 +350,7 @@ impl Protocol for Rpc {
 
     fn view(&self, view: &mut View) {
         match self {
-            Rpc::Server(server) => view.field("counters", format!("{:?}", server.counters)),
+            Rpc::Server(server) => server.view(view),
             Rpc::Client(client) => {
                 view.field("waiting", format!("{:?}", client.waiting.keys().collect::<Vec<_>>()));
             }

@@ -37,11 +37,14 @@ pub(super) struct Candidate<M: Machine> {
     promises: SortedSet<NodeId>,
     /// The accepted proposals that their promises reported, by slot.
     reports: SortedMap<u64, Vec<Proposal<M>>>,
+    /// The number of promises needed, and the number of servers. Only the view uses them.
+    quorum: (usize, usize),
 }
 
 impl<M: Machine> Candidate<M> {
     pub(super) fn view(&self, view: &mut View) {
         view.field("promises", self.promises.len());
+        view.tally("promises", self.promises.len(), self.quorum.0, self.quorum.1);
     }
 }
 
@@ -62,6 +65,7 @@ impl<M: Machine> Server<M> {
         self.role = RoleState::Candidate(Candidate {
             promises: SortedSet::new(),
             reports: SortedMap::new(),
+            quorum: (quorums(fx).prepare as usize, peers(fx).count() + 1),
         });
         fx.arm(Timer::Election, fx.config().election_timeout);
         fx.count("elections_started", 1);

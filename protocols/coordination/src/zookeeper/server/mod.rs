@@ -167,5 +167,6 @@ impl Server {
         view.field("applied", format_args!("{:?}", replica.tree.zxid));
         view.field("sessions", replica.tree.sessions.len());
         view.field("ephemerals", format_args!("{:?}", replica.tree.children));
+        replica.tree.view(view);
     }
 }
