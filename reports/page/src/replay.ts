@@ -11,6 +11,7 @@ import { address, broken, endOfStep, jump, opening, readAddress, step } from "./
 import { brush, overview } from "./overview";
 import { position } from "./overlay";
 import { edges, ring } from "./shapes";
+import { observers } from "./stage/declared";
 import { Stage } from "./stage/stage";
 import { summary } from "./summary";
 import { Trace, type Facts, type Mark } from "./trace";
@@ -77,6 +78,7 @@ class Replay {
   ) {
     const { from, to, row } = opening(trace);
     const { hiddenKinds, hiddenNodes } = this;
+    for (const node of observers(trace)) hiddenNodes.add(node);
     const now = trace.c.time[row] ?? 0;
     this.scene = { width: 900, height: 640, font: 13, from, to, row, now, veiled: false, scale: "stretched", idle: false, hiddenKinds, hiddenNodes };
     run.querySelector(".nothing")?.remove();

@@ -18,7 +18,7 @@ interface Line {
 }
 
 /** Sizes in units of the font size. */
-const [LINE_HEIGHT, PADDING, MIN_WIDTH, MAX_WIDTH] = [1.28, 0.4, 4.5, 13];
+const [LINE_HEIGHT, PADDING, MIN_WIDTH, MAX_WIDTH] = [1.28, 0.4, 4.5, 14];
 const SCALE: Partial<Record<Line["kind"], number>> = { name: 1.05, timer: 0.72, value: 0.95 };
 const [MAX_DOTS, MAX_LINES] = [9, 8];
 

@@ -35,6 +35,13 @@ export function timestamps(trace: Trace): Timestamp[] {
   return cache.get(trace)!;
 }
 
+/** In a run with timestamps, the nodes of the roles that have none, such as a collector of events. */
+export function observers(trace: Trace): number[] {
+  const { nodes } = trace.facts;
+  const roles = new Set(timestamps(trace).map(({ node }) => nodes[node].role));
+  return [...nodes.keys()].filter((node) => roles.size > 0 && !roles.has(nodes[node].role));
+}
+
 /** Every new value of a declared view, in order. */
 export function changes({ c }: Trace, name: "timestamp" | "values"): Timestamp[] {
   const found: Timestamp[] = [];

@@ -4,7 +4,7 @@ import { wrongClocks } from "../clocks";
 import { fieldLabel } from "../labels";
 import { Health } from "../trace";
 import { instant, px, roundStep } from "../words";
-import { changes, items, timestamps } from "./declared";
+import { changes, items, observers, timestamps } from "./declared";
 import { arrow, beside } from "./routes";
 import type { Moment, StagedRun } from "./run";
 import { line, measure, rect, Space, wrap, type Point } from "./text";
@@ -62,14 +62,14 @@ function stampMarks({ trace, options }: StagedRun): Mark[] {
   });
 }
 
-/** The changes of the nodes' values. */
+/** The changes of the nodes' values after the start of the run. */
 function valueMarks({ trace }: StagedRun): Mark[] {
   const before = new Map<number, string[]>();
   return changes(trace, "values").flatMap(({ row, node }) => {
     const values = items(trace.fields(node, row), "values");
     const lines = values.filter((value) => !before.get(node)?.includes(value)).slice(0, 1);
     before.set(node, values);
-    return lines.length > 0 ? [{ row, node, lines }] : [];
+    return lines.length > 0 && trace.c.time[row] > 0 ? [{ row, node, lines }] : [];
   });
 }
 
@@ -78,11 +78,9 @@ function content(run: StagedRun): Content {
   if (known) return known;
   const { c, standings } = run.trace;
   const stamps = stampMarks(run);
-  const stamped = new Set(stamps.map(({ node }) => node));
-  // A role without timestamps, such as a collector of events, only observes.
-  const roles = new Set([...stamped].map((node) => run.trace.facts.nodes[node].role));
-  const takesPart = (node: number): boolean => roles.size === 0 || Boolean(run.options.nodes) || roles.has(run.trace.facts.nodes[node].role);
-  const nodes = run.nodes.filter(takesPart).slice(0, MAX_LANES);
+  const omitted = run.options.nodes ? [] : observers(run.trace);
+  const callers = new Set(stamps.length > 0 ? [] : run.trace.operations.map(({ node }) => node));
+  const nodes = run.nodes.filter((node) => !omitted.includes(node)).slice(0, MAX_LANES).toSorted((a, b) => Number(callers.has(b)) - Number(callers.has(a)));
   const marks = (stamps.length > 0 ? stamps : valueMarks(run)).filter(({ node }) => nodes.includes(node));
   const copies = run.copies.filter((copy) => nodes.includes(c.sender[copy]) && nodes.includes(c.receiver[copy]));
   const outages = nodes.flatMap((node) => standings[node].filter((one, index, all) => index > 0 && one.health !== all[index - 1].health));
@@ -111,8 +109,8 @@ function evenAxis(run: StagedRun, now: number, left: number, right: number, font
   return { from: shown[0] ?? 0, ticks: shown.filter((time) => time <= now).toReversed(), unit: roundStep(Math.min(run.latency, 1e9), 5), x };
 }
 
-function scaledAxis({ trace }: StagedRun, left: number, right: number, font: number): Axis {
-  const end = Math.max(1, trace.end);
+function scaledAxis(run: StagedRun, left: number, right: number, font: number): Axis {
+  const end = Math.max(1, run.trace.end, ...[...content(run).copies].map((copy) => run.ends(copy)));
   const unit = roundStep(end, (right - left) / (font * SPACING));
   const ticks = Array.from({ length: Math.floor(end / unit) + 1 }, (_, index) => index * unit);
   return { from: 0, ticks, unit, x: (time) => left + ((right - left) * Math.min(time, end)) / end };
@@ -164,7 +162,7 @@ export function events(run: StagedRun, moment: Moment, width: number, height: nu
   const notes = nodes.flatMap((node) => wrongClocks(trace)[node].map(({ how }) => measure(`clock ${how}`, font * 0.75)));
   const left = Math.max(0, ...nodes.map((node) => measure(trace.name(node), font, true)), ...notes) + font * 1.2;
   const isToScale = !isStamped && copies.size <= MAX_TO_SCALE;
-  const axis = isToScale ? scaledAxis(run, left + font, width - font * 1.5, font) : evenAxis(run, moment.now, left, width - font, font);
+  const axis = isToScale ? scaledAxis(run, left + font * 1.2, width - font * 1.5, font) : evenAxis(run, moment.now, left, width - font, font);
   const y = (node: number): number => ((nodes.indexOf(node) + 0.52) * (height - font * 1.2)) / nodes.length;
   const frame = { ...axis, font, left, y };
   const space = new Space(width, height, [{ x: left / 2, y: height / 2, w: left - 4, h: height }]);
