@@ -148,10 +148,10 @@ function flights(run: StagedRun, { now, row }: Moment, { from, font, x, y }: Fra
 function flightLabels(run: StagedRun, all: Flight[], font: number, space: Space, shafts: Point[]): string[] {
   const { isStamped } = content(run);
   const distinct = new Map(all.map((one) => [one.isLost ? one.copy : `${run.kind(one.copy)} ${run.content(one.copy)}`, one]));
-  return [...distinct.values()].toReversed().filter(({ isLost }) => isLost || !isStamped).map(({ copy, points, isLost }) => {
+  return [...distinct.values()].toReversed().filter(({ isLost }) => isLost || !isStamped).map(({ copy, points, fraction, isLost }) => {
     const title = isLost ? `${run.kind(copy)} lost` : run.kind(copy);
     const texts = isStamped ? [["lost"]] : [[title, ...wrap(run.content(copy), font * 9, font * 0.8)], [title]];
-    return space.label(isLost ? "lost" : "", texts, font * 0.8, (w, h) => beside(points, [0.5, 0.3, 0.7], w, h), shafts);
+    return space.label(isLost ? "lost" : "", texts, font * 0.8, (w, h) => beside(points, [0.5, 0.3, 0.7, 1].map((part) => part * fraction), w, h), shafts);
   });
 }
 
@@ -177,7 +177,7 @@ export function events(run: StagedRun, moment: Moment, width: number, height: nu
   const markLabels = [...shown.keys()].toReversed().map((index) => {
     const { x: middle, y: level } = spots[index];
     const sides = shown[index].node === nodes.at(-1) ? [1, -1] : [-1, 1];
-    const around = (w: number, h: number): Point[] => [0, 1, -1].flatMap((shift) => sides.map((side) => ({ x: middle + shift * w * 0.45, y: level + side * (h / 2 + font * 0.5) })));
+    const around = (w: number, h: number): Point[] => [0, 1, -1].flatMap((shift) => sides.map((side) => ({ x: middle + shift * w * 0.45, y: level + side * (h / 2 + font * 0.35 + 4) })));
     return space.label("stamp", [shown[index].lines, shown[index].lines.slice(0, 1)], font * 0.85, around, shafts);
   });
   const latest = [...moment.highlight].map((node) => spots[shown.findLastIndex((mark) => mark.node === node)]).filter((spot) => isStamped && spot);
