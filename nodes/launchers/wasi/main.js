@@ -19,6 +19,7 @@ const SLOTS = 256;
 const SLOT = { unused: 0, waiting: 1, running: 2 };
 const MAX_STEP_BYTES = 32 << 20;
 const [NEWLINE, SPACE, ZERO] = Buffer.from("\n 0");
+const NODES_PER_COLLECTION = 4;
 const STEP_HEAD = /^\d+ (\d+) (\d+) (\S+) /;
 const REPLACED = Symbol("the slot has a new node");
 
@@ -126,7 +127,9 @@ function report(error, machine) {
 function serve(shared, slot) {
   const link = new Link(shared, slot);
   if (shared.line[0] === 0) link.awaitTurn();
-  for (;;) {
+  for (let nodes = 1; ; nodes++) {
+    // Left to itself, the collector keeps the memories of dozens of earlier nodes in each thread.
+    if (nodes % NODES_PER_COLLECTION === 0) globalThis.gc?.();
     const machine = new Machine(link, link.step());
     try {
       run(shared.compiled, machine);

@@ -15,7 +15,7 @@ pub(super) const MEMORY_LIMIT_MIB: u32 = 256;
 const PAGES_PER_MIB: u32 = 16;
 /// V8 optimizes the module once for all threads, but would optimize the launcher's JavaScript again
 /// in each of them, which costs more than it saves.
-const ENGINE_FLAGS: [&str; 2] = ["--no-opt", "--single-threaded-gc"];
+const ENGINE_FLAGS: [&str; 3] = ["--no-opt", "--single-threaded-gc", "--expose-gc"];
 const COMPILE_LIMIT: Duration = Duration::from_secs(60);
 
 macro_rules! sources {
