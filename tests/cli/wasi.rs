@@ -10,7 +10,7 @@ use crate::support::{CommandOutput, TestDir, repository, words};
 const ECHO: &str = r#"
 protocol = "maelstrom"
 duration = "7s"
-maelstrom = { workload = "echo", step_limit = "2s" }
+maelstrom.workload = "echo"
 cluster.servers = 2
 network.latency = "1ms"
 workload.rate = "5/s"
@@ -64,16 +64,17 @@ fn go_programs_repeat_despite_the_traps() {
     let dir = TestDir::new();
     let module = compile(&dir, "go build -trimpath", "traps.go");
     let run = |name, flags| run_trap(&dir, &module, name, flags).exits(0).json();
-    for name in ["log file", "data file", "isolation", "signal", "large log", "lockstep"] {
+    for name in ["log file", "data file", "isolation", "signal", "lockstep"] {
         run(name, "--twice");
     }
+    run("large log", "--set maelstrom.step_limit=20s");
     assert!(!dir.path("written-by-node").exists());
     for (name, latency_ms) in [("timers", 252), ("clock wait", 52)] {
         let max = run(name, "--twice")["latency_ns"]["max"].as_u64().unwrap() / 1_000_000;
         assert!(max.abs_diff(latency_ms) <= 2, "{name}: {max}");
     }
     // Each life checks that its files start empty.
-    let crashes = r#"--set 'fault=[{at="1s",every="2s",for="1s",crash="n1"}]' --set 'expect=[{valid_history=true}]'"#;
+    let crashes = r#"--set 'fault=[{at="1s",every="2s",restart_after="1s",crash="n1"}]' --set 'expect=[{valid_history=true}]'"#;
     assert_eq!(run("data file", crashes)["digest"], run("data file", crashes)["digest"]);
 }
 

@@ -16,6 +16,7 @@ pub(crate) struct Watchdog {
     sampled: Option<Instant>,
     samples: u32,
     blocked_samples: u32,
+    counts_blocked: bool,
     first_ticks: Option<u32>,
 }
 
@@ -28,8 +29,14 @@ impl Watchdog {
             sampled: (!cfg!(target_family = "wasm")).then(Instant::now),
             samples: 0,
             blocked_samples: 0,
+            counts_blocked: true,
             first_ticks: None,
         }
+    }
+
+    /// For a process that blocks only while it waits for the simulator to read its output.
+    pub(crate) fn cpu_only(limit: Duration) -> Watchdog {
+        Watchdog { counts_blocked: false, ..Watchdog::new(limit) }
     }
 
     pub(super) fn check(&mut self, group: u32) -> Result<(), Failure> {
@@ -42,7 +49,7 @@ impl Watchdog {
         let mut cpu = Duration::ZERO;
         if let Some(Usage { ticks, is_runnable }) = usage {
             cpu = TICK * ticks.saturating_sub(*self.first_ticks.get_or_insert(ticks));
-            self.blocked_samples += u32::from(!is_runnable);
+            self.blocked_samples += u32::from(self.counts_blocked && !is_runnable);
         }
         let backstop = self.limit * if usage.is_some() { 150 } else { 10 };
         let busy_or_blocked = cpu + Self::INTERVAL * self.blocked_samples;

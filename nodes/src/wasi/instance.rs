@@ -21,7 +21,7 @@ pub(crate) struct Instance {
     /// Whether the module has asked for the lockstep extension, and so ends its own steps.
     speaks_lockstep: bool,
     log: StderrLog,
-    /// The start of this step's crash report. The end of a long one would not show the cause.
+    /// The start of a crash report since the last message. Its end would not show the cause.
     crash: Vec<String>,
 }
 
@@ -60,7 +60,6 @@ impl Instance {
         let (slot, now, wall) = (self.slot, step.now.0, step.wall.0);
         let start = seed.map_or_else(|| "-".to_owned(), |seed| seed.to_string());
         running.write(format!("{slot} {now} {wall} {start} {input}"));
-        self.crash.clear();
         let result = self.collect(step, &mut running, limit).map_err(|failure| match failure {
             Failure::Hung(text) => self.spinning(&text),
             Failure::Exited(text) => Failure::Exited(format!("stopped, because Node.js {text}")),
@@ -79,7 +78,7 @@ impl Instance {
         process: &mut Process,
         limit: Duration,
     ) -> Result<Result<(), Failure>, Failure> {
-        let (mut watchdog, mut result) = (Watchdog::new(limit), Ok(()));
+        let (mut watchdog, mut result) = (Watchdog::cpu_only(limit), Ok(()));
         let (mut lines, mut bytes) = (0, 0);
         while lines < MAX_STEP_LINES {
             // Logs do not count towards the limit on a step's output.
@@ -89,6 +88,7 @@ impl Instance {
                 ("stderr", text) => self.record(text),
                 ("stdout", "") => {}
                 ("stdout", text) => {
+                    self.crash.clear();
                     (lines, bytes) = (lines + 1, process.step_bytes);
                     result = result.and(self.accept(text, step));
                 }
