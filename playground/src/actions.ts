@@ -1,4 +1,4 @@
-// The faults that can be injected or ended at the replay's cursor.
+// The faults and requests that can be added or ended at the replay's cursor.
 
 import type { Cursor } from "../../reports/page/src/host";
 import { Health, type Trace } from "../../reports/page/src/trace";
@@ -27,8 +27,8 @@ export class Actions {
   /** Why no fault can be injected at the cursor. */
   obstacle(cursor: Cursor): string | undefined {
     const time = this.timeAfter(cursor);
-    if (time >= this.heal) return `Faults end at heal = "${duration(this.heal)}". Click the timeline before that time, or edit the setting.`;
-    if (time >= this.trace.end) return "The run has ended. Click the timeline to inject a fault earlier.";
+    if (time >= this.heal) return `Faults end at heal = "${duration(this.heal)}". Go back before that time, or edit the setting.`;
+    if (time >= this.trace.end) return "The run has ended. Go back to inject a fault.";
     return undefined;
   }
 
@@ -69,6 +69,12 @@ export class Actions {
 
   fire(cursor: Cursor, timer: string): Edit | undefined {
     return this.health(cursor) === Health.Up ? this.inject(cursor, { fire: { nodes: this.trace.name(cursor.node), timer } }) : undefined;
+  }
+
+  /** Calls an operation on a client, with the key 0. */
+  request(cursor: Cursor, client: string, operation: string): Edit | undefined {
+    const time = this.timeAfter(cursor);
+    return time < this.trace.end ? { time, text: () => addFault(this.text, { at: duration(time), client, operation }, "request") } : undefined;
   }
 
   /** The message that was clicked, or else the one delivered at the cursor, unless it is already lost. */

@@ -40,14 +40,14 @@ export function setKey(text: string, key: string, value: string | undefined): st
   return last ? splice(text, [lineEnd(text, last.range[1])], `\n${key} = ${value}`) : `${key} = ${value}\n${text}`;
 }
 
-/** Adds a fault after the existing ones. */
-export function addFault(text: string, fault: Fault): string {
-  const last = topLevel(text).findLast((node) => keyOf(node).split(".")[0] === "fault");
+/** Adds a fault or a request after the existing ones. */
+export function addFault(text: string, fault: Fault, list: "fault" | "request" = "fault"): string {
+  const last = topLevel(text).findLast((node) => keyOf(node).split(".")[0] === list);
   if (last?.type === "TOMLKeyValue" && last.value.type === "TOMLArray") {
     const element = last.value.elements.at(-1);
-    return element ? splice(text, [element.range[1]], `, ${format(fault)}`) : addFault(setKey(text, "fault", undefined), fault);
+    return element ? splice(text, [element.range[1]], `, ${format(fault)}`) : addFault(setKey(text, list, undefined), fault, list);
   }
-  return splice(text, [last ? lineEnd(text, last.range[1]) : text.trimEnd().length], `\n\n[[fault]]\n${pairs(fault).join("\n")}`);
+  return splice(text, [last ? lineEnd(text, last.range[1]) : text.trimEnd().length], `\n\n[[${list}]]\n${pairs(fault).join("\n")}`);
 }
 
 /** A fault with a fixed start time. */

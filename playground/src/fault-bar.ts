@@ -27,10 +27,6 @@ export function faultBar(
   for (const timer of timers) fire.add(new Option(timer));
   fire.hidden = timers.length === 0;
   node.addEventListener("change", () => selectNode(node.selectedIndex));
-  // Present mode covers the page's own verdict and Undo button.
-  byId("present-verdict").textContent = [...document.querySelector("#report .badge")!.childNodes].map((part) => part.textContent).join(" ");
-  byId("present-undo").disabled = byId("undo").disabled;
-  byId("present-undo").addEventListener("click", () => byId("undo").click());
 
   let cursor: Cursor;
   const controls = Object.entries<() => Edit | undefined>({
@@ -64,7 +60,7 @@ export function faultBar(
     setLabel("hint", obstacle ?? INSTRUCTIONS);
     byId("hint").classList.toggle("routine", obstacle === undefined);
     setLabel("crash", health === Health.Down ? "Restart" : "Crash");
-    setLabel("pause", health === Health.Paused ? "Resume" : "Pause");
+    setLabel("pause", health === Health.Paused ? "Resume" : "Suspend");
     setLabel("drop", `Drop ${message === undefined ? "message" : trace.address(message)}`);
     byId("drop").title = message === undefined ? "Click a message first" : trace.address(message);
   };

@@ -4,7 +4,7 @@ import type { View } from "../../reports/page/src/host";
 import { readAddress } from "../../reports/page/src/moves";
 import type { Bundled, Scenario } from "./messages";
 
-const FIRST_SCENARIO = "raft/leader-crash";
+const FIRST_SCENARIO = "raft/lecture";
 /** The name of a text that did not start from a bundled scenario. */
 export const UNNAMED = "scenario";
 export const MAX_TEXT_BYTES = 1 << 20;

@@ -1,12 +1,12 @@
 // Starts the playground and binds its controls.
 
 import { fetchCompressed } from "./assets";
+import { listScenarios } from "./browse";
 import { byId } from "./dom";
 import { readText } from "./file";
 import { encodeLink, UNNAMED } from "./link";
 import type { Bundled } from "./messages";
 import { Playground, showError } from "./playground";
-import { listScenarios } from "./toolbar";
 
 function on(event: "click" | "change", id: string, handler: (control: HTMLInputElement) => void | Promise<void>): void {
   byId(id).addEventListener(event, () => Promise.resolve(byId<HTMLInputElement>(id)).then(handler).catch(showError));
@@ -15,8 +15,7 @@ function on(event: "click" | "change", id: string, handler: (control: HTMLInputE
 async function main(): Promise<void> {
   const library = JSON.parse(new TextDecoder().decode(await fetchCompressed("library.json.gz"))) as Bundled[];
   const playground = new Playground(library);
-  listScenarios(library);
-  on("change", "scenario", ({ value }) => playground.navigate(`#scenario=${value}`));
+  listScenarios(library, (name) => void playground.navigate(`#scenario=${name}`).catch(showError));
   on("change", "point", ({ value }) => playground.selectPoint(Number(value)));
   on("change", "bug", ({ value }) => playground.set("bug", value ? JSON.stringify(value) : undefined));
   on("change", "seed", (input) => {

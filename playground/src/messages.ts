@@ -38,6 +38,9 @@ export interface Loaded {
   duration: number;
   heal: number | null;
   timers: string[];
+  /** The nodes that accept operations, and the types of operation. */
+  clients: string[];
+  operations: string[];
   bugs: { name: string; description: string; enabled: boolean; scenario: string }[];
   axes: string[];
   points: string[];
@@ -53,7 +56,7 @@ export type Outcome =
   | { type: "library"; scenarios: Bundled[]; modules: number }
   | { type: "redirect"; module: number }
   | { type: "invalid"; problems: Problems }
-  | { type: "finished"; digest: string; html: string }
+  | { type: "finished"; digest: string; html: string; warnings: string[] }
   | { type: "searched"; tried: number; seed: string | null }
   | { type: "failed"; message: string };
 

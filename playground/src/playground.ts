@@ -8,6 +8,7 @@ import { leadingComment, setKey } from "./edits";
 import { faultBar } from "./fault-bar";
 import { decodeLink, encodeLink, UNNAMED } from "./link";
 import type { Bundled, Loaded, Scenario } from "./messages";
+import { nodeMenu } from "./node-menu";
 import { showReport } from "./report";
 import { Runner } from "./runner";
 import { showProgress, showSettings, showStatus } from "./toolbar";
@@ -48,7 +49,7 @@ export class Playground {
       this.replay.abort();
       [this.name, this.point, this.view] = [scenario.name, scenario.point, view];
       this.runner.module = this.library.find(({ name }) => name === this.name)?.module ?? this.runner.module;
-      byId<HTMLSelectElement>("scenario").value = this.name;
+      byId("scenario").textContent = `${this.name} ▾`;
       document.title = `${this.name} · rehearsal playground`;
       this.editor.reset(scenario.text);
       await this.run(command);
@@ -157,6 +158,7 @@ export class Playground {
       case "finished":
         await this.show(outcome.html);
         signal.throwIfAborted();
+        if (outcome.warnings.length > 0) showText("notice", `The narration does not fit this run: ${outcome.warnings.join("; ")}.`);
         return showStatus("ready", `Digest ${outcome.digest}`);
     }
   }
@@ -164,18 +166,20 @@ export class Playground {
   private async show(html: string): Promise<void> {
     this.html = html;
     const { signal } = (this.replay = new AbortController());
-    let moveBar: (cursor: Cursor) => void;
+    let followers: ((cursor: Cursor) => void)[] = [];
     await showReport(html, {
       signal,
       view: this.view,
+      isEditable: true,
       opened: (trace, selectNode) => {
         const apply = (edit: Edit, cursor: Cursor): void => (signal.aborted ? undefined : this.apply(edit, cursor));
-        moveBar = faultBar(trace, new Actions(this.standaloneText, trace, this.loaded!.heal ?? Infinity), this.loaded!.timers, selectNode, apply);
+        const actions = new Actions(this.standaloneText, trace, this.loaded!.heal ?? Infinity);
+        followers = [faultBar(trace, actions, this.loaded!.timers, selectNode, apply), nodeMenu(trace, actions, this.loaded!, apply)];
       },
       moved: (cursor) => {
         if (signal.aborted) return;
         this.view = cursor.view;
-        moveBar(cursor);
+        for (const follow of followers) follow(cursor);
       },
     });
     // The replay's keyboard shortcuts need the focus, which the previous report may have had.

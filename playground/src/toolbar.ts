@@ -2,19 +2,7 @@
 
 import { span } from "../../reports/page/src/words";
 import { byId, showText } from "./dom";
-import type { Bundled, Loaded, Progress } from "./messages";
-
-const FEATURED = ["raft/leader-crash", "raft/lecture", "raft/figure-8", "kafka/acks", "lessons/vector-clocks"];
-
-export function listScenarios(library: Bundled[]): void {
-  const featured = FEATURED.flatMap((name) => library.filter((one) => one.name === name));
-  let group: HTMLOptGroupElement | undefined;
-  for (const [index, { name, title }] of [...featured, ...library].entries()) {
-    const label = index < featured.length ? "Start here" : name.split("/")[0];
-    if (group?.label !== label) group = byId("scenario").appendChild(Object.assign(document.createElement("optgroup"), { label }));
-    group.append(new Option(`${name} · ${title}`, name));
-  }
-}
+import type { Loaded, Progress } from "./messages";
 
 export function showSettings({ seed, bugs, points, point, expanded }: Loaded, name: string): void {
   byId<HTMLInputElement>("seed").value = seed;

@@ -13,6 +13,7 @@ import { gzipSync } from "node:zlib";
 import { chromium } from "playwright-core";
 
 import { encodeLink } from "../src/link";
+import { startBrowser } from "./browsers";
 import { library, native, site } from "./site";
 
 const RAFT = 'protocol = "raft"\nduration = "4s"\ncluster = { servers = 3, clients = 0 }\nnetwork.latency = "10ms"\n';
@@ -26,7 +27,7 @@ const server = createServer((request, response) => {
   response.writeHead(200, { "content-type": TYPES[extname(file)] ?? "application/gzip" }).end(body);
 });
 await once(server.listen(0, "127.0.0.1"), "listening");
-const home = `http://127.0.0.1:${(server.address() as AddressInfo).port}/course/index.html`;
+const home = `http://127.0.0.1:${(server.address() as AddressInfo).port}/course/playground.html`;
 
 const executablePath = process.env["PATH"]!.split(delimiter).map((folder) => join(folder, "chromium")).find(existsSync) ?? assert.fail("chromium is not on the PATH");
 const browser = await chromium.launch({ executablePath, args: ["--no-sandbox", "--disable-gpu"] });
@@ -51,9 +52,22 @@ async function status(action: Promise<unknown>): Promise<string> {
   return page.innerText("#status");
 }
 
-async function open(hash: string): Promise<string> {
+async function openStage(hash: string): Promise<string> {
   await page.goto("about:blank");
   return status(page.goto(home + hash));
+}
+
+/** Opens a link, and leaves the stage for the diagram. */
+async function open(hash: string): Promise<string> {
+  const result = await openStage(hash);
+  if (await page.isVisible(".theatre")) await page.click("[data-does=diagram]");
+  return result;
+}
+
+/** Clicks a node on the stage, and an item of its menu. */
+async function choose(node: number, item: string): Promise<string> {
+  await page.click(`.card[data-node="${node}"]`);
+  return status(page.locator("#menu").getByRole("button", { name: item, exact: true }).click());
 }
 
 const openText = async (text: string): Promise<string> => open(await encodeLink({ name: "scenario", text, point: 1 }));
@@ -77,7 +91,7 @@ async function runNatively(): Promise<Record<string, number>> {
 
 test("crash the leader, see a new one, and reproduce the run from its link and its file", async (context) => {
   const started = Date.now();
-  const original = await open("");
+  const original = await open("#scenario=raft/leader-crash");
   const opened = Date.now();
   native("run", "raft/leader-crash", "--out", folder);
   context.diagnostic(`first scenario: ${servedBytes} bytes, ${opened - started} ms in Chromium, ${Date.now() - opened} ms natively`);
@@ -123,7 +137,7 @@ test("node and link faults start and end at the cursor", async () => {
   await seek(0.95);
   assert.ok(await page.isDisabled("#crash"));
   await page.selectOption("#node", "n2");
-  for (const [index, button] of ["Crash", "Restart", "Pause", "Resume", "Isolate"].entries()) {
+  for (const [index, button] of ["Crash", "Restart", "Suspend", "Resume", "Isolate"].entries()) {
     await seek(0.2 + index / 10);
     await status(page.getByRole("button", { name: button, exact: true }).click());
   }
@@ -143,13 +157,69 @@ test("node and link faults start and end at the cursor", async () => {
 test("Present mode shows the verdict and can undo a fault", async () => {
   const original = await openText(`${RAFT}[[expect]]\nmetric.elections = { max = 1 }`);
   await seek(0.5);
-  await page.click(".spot.thick");
+  const [leader] = await leaders();
   assert.ok(await page.isHidden("#present-undo"));
   await page.getByRole("button", { name: "Present" }).click();
-  await status(page.click("#crash"));
+  await choose(Number(leader), "Crash");
   assert.match(await page.innerText("#present-verdict"), /fail/);
   assert.equal(await status(page.click("#present-undo")), original);
   assert.match(await page.innerText("#present-verdict"), /pass/);
+});
+
+test("on the stage, a node offers its faults and a request, also by keyboard", async () => {
+  await openStage("");
+  await page.fill(".transport input", "200");
+  assert.equal(await page.locator(".card:not(.thick) .fill.timer").count() >= 4, true, "every follower has a timer");
+  await choose(0, "Isolate");
+  assert.ok((await page.locator(".scene .cut").count()) > 0);
+  await page.focus('.card[data-node="5"]');
+  await page.keyboard.press("Enter");
+  await page.locator("#menu").getByRole("button", { name: "Request: put", exact: true }).focus();
+  await status(page.keyboard.press("Enter"));
+  assert.match(await page.innerText(".cm-content"), /\[\[request\]\]\s+at = "2\.\d+s"\s+client = "client1"\s+operation = "put"/);
+  assert.equal((await runNatively())["partitions"], 1);
+});
+
+test("an edit marks the steps that no longer occur", async () => {
+  await openStage("#scenario=course/random-timeouts");
+  assert.ok(await page.isHidden("#notice"));
+  await choose(3, "Crash");
+  assert.match(await page.innerText("#notice"), /step 2 did not occur/);
+  await page.click("[data-act=next]");
+  if (!(await page.innerText(".caption")).startsWith("Not in")) await page.click("[data-act=next]");
+  assert.match(await page.innerText(".caption"), /^Not in this run/);
+});
+
+test("the site opens on the course, which needs no engine and leads to the search", async () => {
+  const requested: string[] = [];
+  page.on("request", (request) => requested.push(basename(request.url())));
+  await page.goto(home.replace("playground", "index"));
+  await page.getByRole("link", { name: "Raft elections" }).click();
+  await page.waitForSelector(".card");
+  assert.deepEqual(requested, ["index.html", "lesson-raft-elections.html"]);
+  await page.getByRole("link", { name: "Course" }).click();
+  await status(page.getByRole("link", { name: "All scenarios" }).click());
+  await page.keyboard.type("no such words");
+  assert.equal(await page.locator("#matches button").count(), 0);
+  await page.fill("#query", "UNCLEAN-election kafka");
+  await page.keyboard.press("Enter");
+  await page.waitForSelector("[data-state=ready] h1:has-text('nclean')");
+});
+
+test("Firefox runs a scenario with the native digest", async () => {
+  const firefox = await startBrowser("firefox");
+  try {
+    const tab = await firefox.newPage();
+    await tab.goto(`${home}#scenario=course/raft-replication`);
+    const ready = (): Promise<string | null> => tab.waitForSelector("[data-state=ready] #status", { timeout: 120_000 }).then((line) => line!.evaluate((one) => one.textContent));
+    const { digest } = JSON.parse(native("run", "course/raft-replication", "--json", "--out", folder)) as { digest: string };
+    assert.equal(await ready(), `Digest ${digest}`);
+    await tab.click('.card[data-node="1"]');
+    await tab.click("#menu button");
+    assert.notEqual(await ready(), `Digest ${digest}`);
+  } finally {
+    await firefox.close();
+  }
 });
 
 test("a link to a missing matrix point gets a notice", async () => {
@@ -200,7 +270,8 @@ test("errors are underlined, and Back restores the edited text", async () => {
   assert.equal(await status(page.keyboard.type("sede = 3")), "The scenario has errors");
   assert.equal(await page.innerText(".cm-lintRange-error"), "sede");
   assert.match(await page.innerText("#problems"), /`seed`/);
-  await page.selectOption("#scenario", "raft/idle");
+  await page.click("#scenario");
+  await page.click("#matches [value='raft/idle']");
   await page.waitForSelector("[data-state=ready]");
   await page.goBack();
   assert.equal(await page.innerText(".cm-lintRange-error"), "sede");
@@ -218,7 +289,13 @@ test("text from a link stays text", async () => {
   const markup = '</script></title>"><b id="markup">';
   await openText(`title = '${markup}'\n${RAFT}`);
   assert.equal(await page.innerText("h1"), markup);
-  assert.equal(await page.locator("#markup").count(), 0);
+  const step = `[[step]]\nask = '${markup}'\nchoices = ['${markup}', "b"]\nanswer = '${markup}'\nsay = '${markup}'\nstate.n1.rank = "follower"\n`;
+  await openStage(await encodeLink({ name: "scenario", text: `# ${markup}\n${RAFT}${step}${step.replace('"follower"', `'${markup}'`)}`, point: 1 }));
+  for (const control of ["[data-choice='1']", "[data-act=next]", "[data-does=window]:visible"]) {
+    assert.ok((await page.innerText(".caption")).includes(markup));
+    assert.equal(await page.locator("#markup").count(), 0);
+    await page.click(control);
+  }
   await openText(`'${markup}' = 1\n${RAFT}`);
   assert.ok((await page.innerText("#problems")).includes(markup));
   await open(`#scenario=${encodeURIComponent(markup)}`);

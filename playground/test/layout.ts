@@ -1,4 +1,5 @@
 // Finds layout faults on the stage. The functions run in the page, so they use nothing outside their bodies.
+/* oxlint-disable unicorn/consistent-function-scoping */
 
 /** Describes each label that is clipped or overlapped, and each part of the stage that is off screen. */
 export function layoutFaults(mustFitScreen: boolean): string[] {

@@ -13,7 +13,13 @@ pub(crate) fn scenario(
     let Loaded { plan, entry, .. } = loaded;
     let is_standalone =
         loaded.point.is_none() && loaded.swarm.is_none() && variants.snapshot().len() == 1;
-    let expanded = if is_standalone { None } else { Some(loaded.standalone_text(plan.seed)?) };
+    let expanded = if is_standalone {
+        None
+    } else {
+        Some(loaded.standalone_text(plan.seed)? + &loaded.narration_text())
+    };
+    let roles = (entry.roles)();
+    let clients = plan.nodes.iter().filter(|node| roles[node.role].takes_calls);
     let bugs = (entry.bugs)().into_iter().enumerate().map(|(index, bug)| {
         json!({
             "name": bug.slug,
@@ -31,6 +37,8 @@ pub(crate) fn scenario(
         "duration": plan.duration.0,
         "heal": loaded.plan_for(plan.seed)?.heal.map(|time| time.0),
         "timers": entry.timers,
+        "clients": Value::from_iter(clients.map(|node| node.name.as_str())),
+        "operations": entry.operations,
         "bugs": Value::from_iter(bugs),
         "axes": Value::from_iter(variants.axes.iter().map(|axis| axis.key.as_str())),
         "points": Value::from_iter(points),

@@ -55,7 +55,7 @@ fn module_for(loaded: &Loaded, catalog: &[Entry]) -> usize {
 /// Sends the bundled scenarios and the number of modules.
 pub fn list(catalog: &[Entry]) {
     report_panics();
-    let all = Value::from_iter(library::ALL.iter().map(|bundled| {
+    let all = Value::from_iter(library::ALL.iter().chain(library::COURSE).map(|bundled| {
         let variants = scenarios::load_all(&scenarios::Request::of(bundled.name), catalog);
         let variants = variants.expect("bundled scenarios are valid");
         json!({
@@ -99,12 +99,14 @@ fn run(loaded: &Loaded, has_report: bool) -> Result<Value, Report> {
     let seed = loaded.plan.seed;
     let mut watch = if has_report { RunOptions::TRACED } else { RunOptions::QUIET };
     watch.progress = Some(|now: SimTime| host::send(&json!({ "type": "running", "now": now.0 })));
-    let record = (loaded.entry.run)(&*loaded.plan_for(seed)?, seed, &watch);
+    let mut record = (loaded.entry.run)(&*loaded.plan_for(seed)?, seed, &watch);
+    let warnings = loaded.narrate(&mut record);
     let run = format!("rehearsal run {}.toml", loaded.name.replace('/', "-"));
     let reproduce = Reproduce { run, ..Reproduce::default() };
     Ok(json!({
         "type": "finished",
         "digest": record.head.digest,
+        "warnings": warnings,
         "html": if has_report { report(&record, &reproduce) } else { String::new() },
     }))
 }
