@@ -31,8 +31,8 @@ export interface Host {
   /** Called once, before the first frame. */
   opened?(trace: Trace, selectNode: (node: number) => void): void;
   moved?(cursor: Cursor): void;
-  /** Whether a run without narration and without a view opens on the stage. */
-  prefersStage?: boolean;
+  /** Whether the user can inject faults. Such a run opens on the stage, unless `view` says otherwise. */
+  isEditable?: boolean;
   /** Set if the run is part of a lesson: its first step, and how to go to another part. */
   lesson?: { step: number; leave(by: 1 | -1): void };
 }

@@ -81,7 +81,7 @@ export function landmarks(trace: Trace): Landmark[] {
   // Without epochs, a leader is fixed by the configuration.
   const elections = trace.hasEpochs ? trace.elections : [];
   const commits = trace.has(log) ? logCommits(trace) : commitEvents(trace);
-  const all = new Map([["fault", trace.faults], ["election", elections], ["commit", commits], ...declaredMarks(trace)]);
+  const all = new Map([["fault", trace.faults], ["election", elections], ["commit", commits], ...declaredMarks(trace), ["unsuccessful call", trace.failures]]);
   const taken = new Set(RESERVED_KEYS);
   const found: Landmark[] = [];
   for (const [name, marks] of all) {

@@ -81,6 +81,11 @@ export function opening(trace: Trace): { from: number; to: number; row: number }
   // What waits for ever has no step that broke it: a fault tells more than the end of the run.
   const isAtEvent = ({ row, time: at }: Mark) => time[row] === at && [Kind.Violation, Kind.Reply].includes(trace.c.kind[row]!) && trace.c.cause[row]! >= 0;
   if (violation && (isAtEvent(violation) || !fault)) return broken(trace, violation);
+  const failure = trace.failures[0];
+  if (!fault && failure) {
+    const around = Math.max(1_000, timeOfMessages(trace, failure.row, 40));
+    return { from: Math.max(0, failure.time - around), to: failure.time + around, row: endOfStep(trace, failure.row) };
+  }
   if (!fault && trace.elections.length === 0 && trace.operations.length > 0) return slowest(trace);
   const begins = fault?.time ?? 0;
   const limit = begins + Math.min(end / 4, 5e9);

@@ -24,6 +24,10 @@ export function overview(trace: Trace, wide: number, high: number, font: number)
       drawn += `<rect class="${epochClass(epoch)} was" x="${px(x(from))}" y="${px(y - thick / 2)}" width="${px(Math.max(0.6, x(to) - x(from)))}" height="${px(thick)}"/>`;
     }
   });
+  if (trace.failures.length > 0 && trace.faults.length === 0) {
+    const at = x(trace.failures[0]!.time);
+    drawn += `<path class="losses" d="M${px(at)} 0V${px(high - foot)}"/><text x="${px(at + (at < wide / 2 ? 5 : -5))}" y="${px(font * 1.2)}" text-anchor="${at < wide / 2 ? "start" : "end"}">first unsuccessful call</text>`;
+  }
   drawn += losses(trace, x, 3 + room * ranked.length, room);
   const step = roundStep(end, wide / (font * 7));
   for (let time = 0; time <= end; time += step) {

@@ -107,7 +107,7 @@ class Replay {
     else if (this.isFirst) this.read();
     // A veiled scene has a position from the URL or the host.
     if (isNarrated && !this.scene.veiled) this.showStage(this.host?.lesson?.step ?? 0);
-    else if (this.host?.prefersStage && !this.scene.veiled) this.showStage();
+    else if (this.host?.isEditable && !this.scene.veiled) this.showStage();
     this.listen();
     this.showPressed();
     this.draw();
@@ -149,6 +149,7 @@ class Replay {
         this.notify();
       },
       neighbour: (by) => step(trace, scene, by),
+      isInteractive: this.host?.isEditable ?? false,
       leave: this.host?.lesson?.leave,
     });
     if (narrated === undefined) this.stage.seek({ now, row, highlight: new Set() });

@@ -124,6 +124,8 @@ export class Trace {
   readonly elections: Mark[] = [];
   readonly faults: Mark[] = [];
   readonly violations: Mark[] = [];
+  /** The operations that did not succeed. */
+  readonly failures: Mark[] = [];
   /** Changes of each field of each node, by their places among all changes. */
   private readonly changes: number[][] = [];
   private readonly shaped = new Map<unknown, Map<number, boolean>>();
@@ -233,6 +235,7 @@ export class Trace {
     open.delete(operation.id);
     operation.ended = row;
     operation.outcome = this.is(row, Flag.Failed) ? "failed" : this.is(row, Flag.Unknown) ? "unknown" : "ok";
+    if (operation.outcome !== "ok") this.failures.push(this.mark(row));
   }
 
   private addChanges(row: number): void {

@@ -24,7 +24,8 @@ pub(crate) struct StepTable {
     pub(crate) event: Option<EventTable>,
     /// Conditions on view fields, by node: `state.n1.rank = "leader"`. A value is the exact text,
     /// `">= 10"`, `"<= 10"` or `"has WORDS"`. The field `process` is `up`, `down` or `paused`.
-    /// `state.workload` has `calls`, `ok`, `failed`, `p50_ms` and `p99_ms` over the last second.
+    /// `state.workload` has `calls`, `sent`, `ok`, `failed`, `p50_ms` and `p99_ms` over the last
+    /// second.
     #[schemars(with = "Option<BTreeMap<String, BTreeMap<String, String>>>")]
     pub(crate) state: Option<BTreeMap<String, BTreeMap<String, Value>>>,
     /// The exact time at which `state` must hold. Not with `event`, `after` or `before`.

@@ -1,7 +1,7 @@
 //! Finds the instant of each narrated step in a run. A step sees the state at the end of its
 //! instant.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rehearsal_core::sort::CompactSort;
 use rehearsal_sim::record::{
@@ -15,7 +15,7 @@ use super::{Event, Step};
 /// The name under which `state` refers to the clients' operations.
 pub(super) const WORKLOAD: &str = "workload";
 /// The figures of [`WORKLOAD`]. The stage's `load` view shows the same ones.
-pub(super) const WORKLOAD_FIELDS: [&str; 5] = ["calls", "ok", "failed", "p50_ms", "p99_ms"];
+pub(super) const WORKLOAD_FIELDS: [&str; 6] = ["calls", "sent", "ok", "failed", "p50_ms", "p99_ms"];
 const WORKLOAD_WINDOW_NS: u64 = 1_000_000_000;
 
 /// A place in the run: a time, and the number of rows that earlier steps have used up.
@@ -34,6 +34,8 @@ struct Run<'a> {
     /// The timelines by node and field name.
     fields: BTreeMap<(&'a str, &'a str), Timeline>,
     calls: Vec<u64>,
+    /// The times at which nodes that have been called sent messages.
+    sent: Vec<u64>,
     /// The end time of each operation, and its latency if it succeeded.
     replies: Vec<(u64, Option<u64>)>,
 }
@@ -54,21 +56,26 @@ pub(super) fn locate(steps: &[Step], record: &Record) -> Vec<NarratedStep> {
 
 impl<'a> Run<'a> {
     fn index(record: &'a Record, steps: &'a [Step]) -> Run<'a> {
-        let mut run = Run { record, fields: BTreeMap::new(), calls: vec![], replies: vec![] };
+        let mut run =
+            Run { record, fields: BTreeMap::new(), calls: vec![], sent: vec![], replies: vec![] };
         for condition in steps.iter().flat_map(|step| &step.state) {
             run.fields.insert((&condition.node, &condition.field), Vec::new());
         }
-        let mut pending = BTreeMap::new();
+        let (mut pending, mut clients) = (BTreeMap::new(), BTreeSet::new());
         for row in record.trace.rows() {
             let node = run.name(row.node).unwrap_or_default();
             match row.detail() {
                 Detail::Call { id, .. } => {
                     pending.insert(*id, row.at_ns);
+                    clients.insert(row.node);
                     run.calls.push(row.at_ns);
                 }
                 Detail::Reply { id, outcome } => {
                     let called = pending.remove(id).filter(|_| *outcome == CallOutcome::Ok);
                     run.replies.push((row.at_ns, called.map(|called| row.at_ns - called)));
+                }
+                _ if row.kind == RowKind::Send && clients.contains(&row.node) => {
+                    run.sent.push(row.at_ns);
                 }
                 _ if row.kind == RowKind::Boot => {
                     let own = run.fields.iter_mut().filter(|((of, _), _)| *of == node);
@@ -179,13 +186,16 @@ impl<'a> Run<'a> {
 
     fn workload_figure(&self, figure: &str, at_ns: u64) -> Option<String> {
         let is_old = |time: u64| time.saturating_add(WORKLOAD_WINDOW_NS) <= at_ns;
-        let calls = self.calls.partition_point(|time| *time <= at_ns)
-            - self.calls.partition_point(|time| is_old(*time));
+        let count = |times: &[u64]| {
+            times.partition_point(|time| *time <= at_ns)
+                - times.partition_point(|time| is_old(*time))
+        };
         let recent = &self.replies[self.replies.partition_point(|(time, _)| is_old(*time))..];
         let recent = &recent[..recent.partition_point(|(time, _)| *time <= at_ns)];
         let mut latencies: Vec<u64> = recent.iter().filter_map(|(_, latency)| *latency).collect();
         let percent = match figure {
-            "calls" => return Some(calls.to_string()),
+            "calls" => return Some(count(&self.calls).to_string()),
+            "sent" => return Some(count(&self.sent).to_string()),
             "ok" => return Some(latencies.len().to_string()),
             "failed" => return Some((recent.len() - latencies.len()).to_string()),
             "p50_ms" => 50,

@@ -83,6 +83,20 @@ impl protocol::Message for Message {
             Message::Load { .. } | Message::Idle | Message::Drain | Message::Ready => 0,
         }
     }
+    fn fmt_message(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Message::Request { ticket, demand, key, size, class } => {
+                write!(
+                    f,
+                    "Request key={key} demand={demand} | ticket={ticket} size={size} class={class}"
+                )
+            }
+            Message::Response { ticket, status } => {
+                write!(f, "Response {status:?} | ticket={ticket}")
+            }
+            _ => write!(f, "{self:?}"),
+        }
+    }
     fn digest(&self, digest: &mut Digest) {
         match *self {
             Message::Request { ticket, demand, key, class, .. } => {

@@ -21,6 +21,8 @@ interface Line {
 const [LINE_HEIGHT, PADDING, MIN_WIDTH, MAX_WIDTH] = [1.28, 0.4, 4.5, 14];
 const SCALE: Partial<Record<Line["kind"], number>> = { name: 1.05, timer: 0.72, value: 0.95 };
 const [MAX_DOTS, MAX_LINES] = [9, 8];
+/** In a run with more operations, a client shows only how many are open. */
+const MAX_OPERATIONS = 100;
 
 const scale = ({ kind }: Line): number => SCALE[kind] ?? 0.85;
 const isBold = ({ kind }: Line): boolean => kind === "name" || kind === "value";
@@ -42,7 +44,7 @@ function operation({ trace }: StagedRun, node: number, { row }: Moment): Line[] 
   const isOpen = ({ ended }: Operation): boolean => ended < 0 || ended > row;
   const [latest, open] = [own.at(-1), own.filter(isOpen).length];
   if (!latest) return [];
-  if (open > 1 || trace.operations.length > 500) return [{ kind: "operation", text: `${open} waiting` }];
+  if (open > 1 || trace.operations.length > MAX_OPERATIONS) return [{ kind: "operation", text: `${open} waiting` }];
   const shown = own.find(isOpen) ?? latest;
   const call: Line = { kind: "operation", text: trace.text(shown.called).replace(/^call \d+: /, "") };
   if (isOpen(shown)) return [call, { kind: "operation", text: "waiting…" }];

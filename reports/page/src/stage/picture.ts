@@ -26,7 +26,7 @@ interface Area {
 }
 
 /** Below this width, the views are stacked. */
-const NARROW = 640;
+const NARROW = 520;
 const GAP = 18;
 /** The height of the line that names the active faults. */
 const FAULTS_HEIGHT = 24;
@@ -54,7 +54,7 @@ function areas(views: string[], width: number, height: number): Area[] {
   // Timelines need the whole width.
   if (others.includes("events")) return stack(views, 0, width, () => 1);
   if (others.length === 0 || width < NARROW) return stack(views, 0, width, (view) => (view === "cluster" ? 1.6 : 1));
-  const side = width * Math.max(...others.map((view) => SHARES[view]));
+  const side = Math.max(NARROW * 0.48, ...others.map((view) => width * SHARES[view]));
   return [{ view: first, x: 0, y: 0, width: width - side - GAP, height }, ...stack(others, width - side, side, () => 1)];
 }
 

@@ -84,12 +84,12 @@ export class StagedRun {
     return this.copies.slice(count((time) => time < from), count((time) => time <= to));
   }
 
-  /** A message's text without its kind. */
+  /** A message's text without its kind, and without the details after ` | `. */
   content(copy: number): string {
     const { trace } = this;
     const left = trace.c.left[copy];
     if (trace.c.kind[left] === Kind.Duplicate) return "duplicate";
-    const [text, kind] = [trace.text(left), this.kind(copy)];
+    const [text, kind] = [trace.text(left).split(" | ")[0], this.kind(copy)];
     return (text.startsWith(kind) && !/\w/.test(text.charAt(kind.length)) ? text.slice(kind.length) : text).trim().replace(/^\((.*)\)$/, "$1");
   }
 }

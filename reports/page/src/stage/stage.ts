@@ -13,6 +13,8 @@ export interface StageHost {
   moved(moment: Moment): void;
   /** The row of the next or previous step of a node, for a run without narration. */
   neighbour(by: 1 | -1): number;
+  /** Whether nodes and messages are buttons. */
+  isInteractive: boolean;
   /** Called for Next at the last narrated step, and for Back at the first. */
   leave?: ((by: 1 | -1) => void) | undefined;
 }
@@ -44,6 +46,7 @@ export class Stage {
   private readonly picture: Picture;
   private readonly caption: Caption;
   private moment: Moment;
+  private drawn = "";
   /** The narrated step whose caption is shown, or -1. */
   private index = -1;
   /** Whether the caption is the question of the following step. */
@@ -69,7 +72,7 @@ export class Stage {
       if (act !== undefined) this.act(act);
       if (choice !== undefined) this.answer(Number(choice));
     });
-    // Playback replaces the picture between the press and the release, which would swallow the click.
+    // A moving picture cannot be clicked.
     this.part(".scene").addEventListener("pointerdown", () => this.stop());
     const slider = this.part<HTMLInputElement>("input");
     slider.addEventListener("input", () => this.seek(momentAt(trace, (trace.end * Number(slider.value)) / 1000)));
@@ -132,7 +135,13 @@ export class Stage {
     else if (index >= 0) this.caption.say(steps[index], this.choice);
     else this.caption.plain(this.commentary());
     const scene = this.part(".scene");
-    scene.innerHTML = this.picture.draw(moment, Math.max(200, scene.clientWidth), Math.max(160, scene.clientHeight));
+    const drawn = this.picture.draw(moment, Math.max(200, scene.clientWidth), Math.max(160, scene.clientHeight));
+    // Replacing the picture would lose the keyboard focus, or a click that has begun.
+    if (drawn !== this.drawn) scene.innerHTML = this.drawn = drawn;
+    for (const part of this.host.isInteractive ? scene.querySelectorAll(".card, .timeline, .flight[data-message]") : []) {
+      part.setAttribute("tabindex", "0");
+      part.setAttribute("role", "button");
+    }
     const time = instant(moment.now, roundStep(Math.min(this.run.latency, 1e9), 5));
     this.part(".position").textContent = index < 0 ? time : `Step ${index + 1} of ${steps.length} · ${time}`;
     this.part<HTMLInputElement>("input").value = String((1000 * moment.now) / Math.max(1, trace.end));
