@@ -149,7 +149,8 @@ pub trait Message: Clone + Debug + Kinds + 'static {
     fn digest(&self, _digest: &mut Digest) {}
 
     /// Formats the message for traces and the replay. Scripts always use `Debug`. Write the kind
-    /// and then the most important content, because the stage shows only about 30 characters.
+    /// and then the most important content, because the stage shows only about 50 characters.
+    /// It omits any details after ` | `.
     fn fmt_message(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         Debug::fmt(self, f)
     }

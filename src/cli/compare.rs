@@ -275,7 +275,8 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     }
     let text = (!args.json).then(|| text(&comparison) + "\n");
     let remarks = [&first.loaded.remarks, &second.loaded.remarks];
-    let page = Page::of(comparison, output, text);
+    let introduction = super::variants::introduction([&first.loaded, &second.loaded]);
+    let page = Page::of(comparison, output, text).introduced(&introduction);
     args.open.page(&page.publish(&shelf, "compare", &key, &args.export, &remarks)?);
     Ok(exit)
 }

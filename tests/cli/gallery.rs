@@ -116,7 +116,7 @@ fn a_violation_that_the_scenario_expects_is_not_shown_as_a_pass() {
     dir.run(&["gallery", "--out", "pages", "T1"]).exits(0);
     let index = dir.read("pages/index.html");
     assert_eq!(index.matches("</code> violated, as expected").count(), 1);
-    assert_eq!(index.matches("✓ passed").count(), 1);
+    assert_eq!(index.matches("as the scenario expects").count(), 1);
     assert!(dir.read("pages/t1.2.html").contains("This run is expected to violate"));
     assert!(!dir.read("pages/t1.html").contains("This run is expected to violate"));
 }

@@ -32,6 +32,7 @@ mod leaks;
 #[cfg(unix)]
 mod maelstrom;
 mod matrix_ranges;
+mod narration;
 mod newcomer;
 mod node_launchers;
 #[cfg(unix)]

@@ -12,7 +12,7 @@ const FONT: f64 = 13.0;
 /// Maximum number of bars that are legible in a small chart.
 const MAX_BARS: usize = 12;
 /// Maximum width of a label.
-const MAX_LABEL_WIDTH: f64 = 190.0;
+const MAX_LABEL_WIDTH: f64 = 270.0;
 
 /// Renders the chart as SVG. Returns `None` if there are no values, or too many.
 pub(super) fn draw(number: &Measurement) -> Option<String> {
@@ -46,15 +46,16 @@ pub(super) fn draw(number: &Measurement) -> Option<String> {
     Some(thumbnail_svg(WIDTH, height, &number.name, &content))
 }
 
-/// Renders the bars without labels, for the table of contents.
+/// Renders the bars under the name of their measurement, for the table of contents.
 pub(super) fn thumbnail(number: &Measurement) -> Option<String> {
     if number.values.is_empty() {
         return None;
     }
-    let row = 70.0 / real(number.values.len() as u64);
+    let row = 62.0 / real(number.values.len() as u64);
     let content = html! {
+        text class="measure" x="6" y="16" { (fit(&number.name, 108.0, 11.0).unwrap_or_default()) }
         @for (index, share) in (0..).zip(shares(number)) {
-            rect class="bar" x="10" y=(px(10.0 + row * (real(index) + 0.2))) rx="1"
+            rect class="bar" x="10" y=(px(22.0 + row * (real(index) + 0.2))) rx="1"
                 width=(px((100.0 * share).max(1.0))) height=(px(row * 0.6)) {}
         }
     };

@@ -118,7 +118,7 @@ fn draw_run(run: &DemoRun, with_picture: bool) -> Markup {
 
 fn draw_outcome(outcome: &DemoOutcome) -> Markup {
     let (class, text) = match outcome {
-        DemoOutcome::Held => ("right", html! { "✓ passed" }),
+        DemoOutcome::Held => ("number-of", html! { "as the scenario expects" }),
         DemoOutcome::Broke(property) => {
             ("broke", html! { code { (property) } " violated, as expected" })
         }

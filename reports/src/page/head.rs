@@ -75,7 +75,8 @@ fn operations(head: &RunSummary) -> Markup {
             (tile("p50 latency", &span(latency.p50), &format!("mean {}", span(latency.mean))))
             (tile("p99 latency", &span(latency.p99), &format!("max {}", span(latency.max))))
         }
-        @if let Some(longest) = head.metrics.get("unavailable_ns") {
+        // With one operation, this would only repeat its latency.
+        @if let Some(longest) = head.metrics.get("unavailable_ns").filter(|_| operations.called > 1) {
             (tile("unavailable", &metric("unavailable_ns", *longest), "longest period"))
         }
     }

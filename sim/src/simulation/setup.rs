@@ -97,6 +97,9 @@ fn env(
     let clients: Vec<NodeId> = clients.map(|(id, _)| NodeId(id)).collect();
     let workload = compiled.workload.clone().filter(|_| !clients.is_empty());
     let mut env = Environment::new(plan, seed, compiled, metadata, trace_rows);
+    if let Some(tracer) = &mut env.tracer {
+        tracer.keeps_first_failure = plan.faults.is_empty();
+    }
     env.workload = workload.map(|workload| Workload::new(workload, seed, clients));
     if plan.settings().blocking_clients {
         env.workload.iter_mut().for_each(Workload::call_only_idle_clients);

@@ -1,5 +1,5 @@
 //! Collects a trace of bounded size. A trace that does not fit keeps the first fault and the end of
-//! the run.
+//! the run. In a run without faults, the first unsuccessful operation takes the place of the fault.
 
 mod citations;
 
@@ -10,7 +10,7 @@ use super::causes::Causes;
 use super::network::MessageId;
 use crate::protocol::NodeId;
 use crate::record::{
-    CountdownLog, Detail, NewRow, Part, Row, RowKind, Trace, TraceRow, with_names,
+    CallOutcome, CountdownLog, Detail, NewRow, Part, Row, RowKind, Trace, TraceRow, with_names,
 };
 
 /// Collects trace rows. Beyond the limit, it keeps the rows around the first fault (half of the
@@ -23,6 +23,8 @@ pub(crate) struct Tracer {
     tail: Option<Part>,
     /// The index of the first fault in `rows`.
     fault: Option<usize>,
+    /// Whether an unsuccessful operation counts as a fault.
+    pub(super) keeps_first_failure: bool,
     omitted: u64,
     citations: citations::Citations,
     /// Determines the cause of each new row.
@@ -48,6 +50,7 @@ impl Tracer {
             rows: Part::default(),
             tail: None,
             fault: None,
+            keeps_first_failure: false,
             omitted: 0,
             citations: citations::Citations::default(),
             causes: Causes::default(),
@@ -145,7 +148,11 @@ impl Tracer {
             self.trim_tail();
             return;
         }
-        if new.kind == RowKind::Fault && self.fault.is_none() {
+        let is_failure =
+            || matches!(new.detail, Detail::Reply { outcome, .. } if outcome != CallOutcome::Ok);
+        if (new.kind == RowKind::Fault || self.keeps_first_failure && is_failure())
+            && self.fault.is_none()
+        {
             self.fault = Some(self.rows.len());
         }
         self.rows.push(new, text, similar_row);
@@ -196,7 +203,8 @@ impl Tracer {
         let window = if self.omitted == 0 {
             String::new()
         } else if self.fault.is_some() {
-            "the rows around the first fault and the last rows of the run".to_owned()
+            let first = if self.keeps_first_failure { "failure" } else { "fault" };
+            format!("the rows around the first {first} and the last rows of the run")
         } else {
             "the last rows of the run".to_owned()
         };
@@ -237,6 +245,19 @@ mod tests {
         assert!(trace.rows().any(|row| row.kind == RowKind::Fault));
         assert_eq!(trace.rows().last().map(|row| row.at_ns), Some(9_999));
         assert!(!trace.window.is_empty());
+    }
+
+    #[test]
+    fn a_long_trace_without_faults_keeps_the_first_unsuccessful_operation() {
+        let has_failure = |keeps_first_failure| {
+            let mut tracer = Tracer { keeps_first_failure, ..Tracer::new(100) };
+            for id in 0..10_000 {
+                let outcome = if id == 5_000 { CallOutcome::Unknown } else { CallOutcome::Ok };
+                tracer.add(id, RowKind::Reply, None, Detail::Reply { id, outcome }, "");
+            }
+            tracer.finish().rows().any(|row| row.at_ns == 5_000)
+        };
+        assert!(has_failure(true) && !has_failure(false));
     }
 
     #[test]

@@ -12,6 +12,7 @@ use rehearsal_sim::plan::RunOptions;
 use rehearsal_sim::record::{RunSummary, RunVerdict};
 
 use super::work::{Finished, Page, Runs};
+use crate::cli::variants::introduction;
 use crate::cli::variants::matrix::{MatrixOptions, compare};
 use crate::cli::{Failure, exec, print, trace};
 
@@ -65,7 +66,11 @@ fn matrix(page: &Page, variants: &Variants, jobs: Option<u16>) -> Result<Finishe
     let axes = || compared.axes.iter().enumerate().filter(|(_, axis)| axis.values.len() > 1);
     let names = compared.variants.iter().map(|variant| {
         let value = |(at, axis): (usize, &rehearsal_reports::comparison::Axis)| {
-            axis.values[variant.values[at]].clone()
+            let value = &axis.values[variant.values[at]];
+            match value.starts_with(char::is_alphabetic) && value.parse::<bool>().is_err() {
+                true => value.clone(),
+                false => format!("{} = {value}", setting_name(&axis.key)),
+            }
         };
         axes().map(value).collect::<Vec<_>>().join(", ")
     });
@@ -84,8 +89,16 @@ fn matrix(page: &Page, variants: &Variants, jobs: Option<u16>) -> Result<Finishe
             command: compared.command.clone(),
         },
         bars: bars(page, &all)?,
-        text: with_introduction(&comparison(&compared), &variants.points[0].introduction()),
+        text: with_introduction(&comparison(&compared), &introduction(&variants.points)),
     })
+}
+
+/// The end of a setting's key, which labels a value such as `true` or `3`. A last part such as
+/// `enable` or `ms` says nothing alone, so it keeps the three parts before it.
+fn setting_name(key: &str) -> String {
+    let parts: Vec<&str> = key.split('.').collect();
+    let is_suffix = matches!(parts[parts.len() - 1], "enable" | "enabled" | "ms" | "size");
+    parts[parts.len().saturating_sub(if is_suffix { 4 } else { 1 })..].join(".")
 }
 
 /// Compares the runs' outcome with what the gallery and the scenario expect.

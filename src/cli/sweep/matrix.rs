@@ -79,7 +79,8 @@ pub(super) fn main(job: &Job<'_>) -> Result<Exit, Failure> {
         plots: overview.plots(),
         json: serde_json::to_string(&output).expect("a summary is plain data"),
         text: (!args.output.json).then(|| text(args, &output, &summaries, points.len())),
-    };
+    }
+    .introduced(&crate::cli::variants::introduction(points));
     let junit = junit::save(args.output.junit.as_deref(), "sweep", &suites);
     let page =
         page.publish(&shelf, "matrix", &key.to_string()[..8], &args.output.export, &[remarks])?;

@@ -177,6 +177,7 @@ struct Finished<'a> {
     sweep: Sweep<'a>,
     summary: Summary,
     report: SweepReport,
+    introduction: rehearsal_sim::record::Narration,
     /// The JUnit test cases; empty without `--junit`.
     test_cases: Vec<junit::Case>,
     /// The path of the JSON summary.
@@ -194,7 +195,8 @@ impl Finished<'_> {
     fn store(&self) -> Result<(), Failure> {
         let folder = &self.sweep.folder;
         results::put_file(&self.file, self.json())?;
-        results::put_file(&folder.join(PAGE), self.report.page())?;
+        let page = rehearsal_reports::with_introduction(&self.report.page(), &self.introduction);
+        results::put_file(&folder.join(PAGE), page)?;
         results::put_file(
             &folder.join(record_file::PLOTS),
             record_file::encode_plots(&self.report.plots()),
@@ -310,7 +312,8 @@ fn execute<'a>(
     if is_idle {
         report.outcomes.warnings.insert(idle::REASON.to_owned(), summary.inconclusive);
     }
-    Ok(Finished { sweep, summary, report, test_cases, file, is_idle, known })
+    let introduction = loaded.introduction();
+    Ok(Finished { sweep, summary, report, introduction, test_cases, file, is_idle, known })
 }
 
 /// Checks that the output files may be written, and returns the path of the summary. That is

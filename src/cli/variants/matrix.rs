@@ -100,6 +100,7 @@ pub(crate) fn run(
 ) -> Result<Exit, Failure> {
     let shelf = ResultsDir::new(request.out, &variants.points[0].name)?;
     let remarks = variants.remarks.clone();
+    let introduction = super::introduction(&variants.points);
     let compared = compare(request, variants)?;
     let MatrixResults { comparison, candidates, seeds, .. } = &compared;
     let key = key(candidates, &comparison.variants, seeds);
@@ -107,7 +108,7 @@ pub(crate) fn run(
     let text =
         (!request.json).then(|| text(comparison, &request.scenario.overrides(), &key, verbose));
     let json = output(&compared);
-    let page = Page::of(compared.comparison, json, text);
+    let page = Page::of(compared.comparison, json, text).introduced(&introduction);
     open.page(&page.publish(&shelf, "matrix", &key, export, &[&remarks])?);
     Ok(exit)
 }

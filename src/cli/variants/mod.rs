@@ -18,6 +18,7 @@ use rehearsal_reports::comparison::{
 };
 use rehearsal_reports::export::ExportedPlot;
 use rehearsal_scenarios::{Loaded, Report};
+use rehearsal_sim::record::Narration;
 use rehearsal_sim::record::{Record, RunSummary, RunVerdict};
 use rehearsal_sim::simulation::Digest;
 use serde::Serialize;
@@ -236,7 +237,20 @@ pub(crate) struct Page {
     pub(crate) text: Option<String>,
 }
 
+/// The description of the first scenario, and the planted bugs that all of them have.
+pub(crate) fn introduction<'a>(all: impl IntoIterator<Item = &'a Loaded>) -> Narration {
+    let common = all.into_iter().map(Loaded::introduction).reduce(|mut first, other| {
+        first.bugs.retain(|bug| other.bugs.contains(bug));
+        first
+    });
+    common.unwrap_or_default()
+}
+
 impl Page {
+    pub(crate) fn introduced(self, introduction: &Narration) -> Page {
+        Page { html: rehearsal_reports::with_introduction(&self.html, introduction), ..self }
+    }
+
     pub(crate) fn of(mut compared: Comparison, json: String, text: Option<String>) -> Page {
         // Mark idle runs as inconclusive, so that the verdict on the page agrees with the exit
         // code.
