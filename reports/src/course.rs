@@ -3,13 +3,16 @@
 //! A lesson's page contains the traces of its runs, so it needs no simulator and works offline.
 //! `reports/page/src/lesson.ts` plays them.
 
-use maud::{Markup, html};
+use maud::{Markup, PreEscaped, html};
 use rehearsal_sim::record::Record;
 
 use crate::page::{parts, shell};
 use crate::replay::{self, Replay};
 
 const STYLE: &str = include_str!("course.css");
+/// Passes a link to a scenario on to the playground.
+const REDIRECT: &str =
+    "if (location.hash.includes('scenario=')) location.replace('playground.html' + location.hash)";
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// The target and text of a link.
@@ -26,6 +29,8 @@ pub struct Contents<'a> {
     pub lessons: Vec<(Link, &'a str)>,
     /// Other pages, each with a description.
     pub more: Vec<(Link, &'a str)>,
+    /// Whether the playground is in the same folder.
+    pub has_playground: bool,
 }
 
 /// The page of one lesson.
@@ -89,6 +94,7 @@ pub fn contents(contents: &Contents<'_>) -> String {
                 ul class="cards" { @for page in &contents.more { (card(page)) } }
             }
         }
+        @if contents.has_playground { script { (PreEscaped(REDIRECT)) } }
     };
     shell(contents.title, VERSION, STYLE, &body)
 }

@@ -77,6 +77,7 @@ impl<'a> CourseBuild<'a> {
             about: &course.about,
             lessons: links.into_iter().zip(questions).collect(),
             more: self.other_pages(),
+            has_playground: self.has_playground,
         };
         self.pages.push((self.home.to_owned(), html::contents(&contents)));
         Ok(())
