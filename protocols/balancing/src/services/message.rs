@@ -1,5 +1,6 @@
 //! Messages, timers and events.
 
+use std::fmt;
 use std::sync::Arc;
 
 use rehearsal_sim::kinds;
@@ -79,6 +80,35 @@ impl protocol::Message for Message {
 
     fn quote(&self) -> u64 {
         if let Message::Request { id, .. } = self { *id } else { 0 }
+    }
+
+    fn fmt_message(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Message::Request { id, operation, mode, remaining } => {
+                write!(f, "Request {operation:?} | id={id}")?;
+                match mode {
+                    Mode::Plain => {}
+                    Mode::ReadVersion => write!(f, " read_version")?,
+                    Mode::IfVersion(version) => write!(f, " if_version={version}")?,
+                    Mode::Operation(index) => write!(f, " operation={index}")?,
+                }
+                remaining.map_or(Ok(()), |remaining| write!(f, " remaining={remaining}"))
+            }
+            Message::Response { id, status, .. } => match status {
+                Status::Ok(None) => write!(f, "Response ok | id={id}"),
+                Status::Ok(Some(Value { version, is_cached, .. })) => {
+                    write!(f, "Response ok | id={id} version={version} cached={is_cached}")
+                }
+                Status::Version(version) => write!(f, "Response version={version} | id={id}"),
+                Status::Conflict => write!(f, "Response conflict | id={id}"),
+                Status::Error => write!(f, "Response error | id={id}"),
+            },
+            Message::Endpoints { service, version, ready } => {
+                let count = ready.iter().filter(|is_ready| **is_ready).count();
+                write!(f, "Endpoints ready={count} | service={service} version={version}")
+            }
+            _ => fmt::Debug::fmt(self, f),
+        }
     }
 }
 
