@@ -48,8 +48,11 @@ fn recurrence(planned: &PlannedFault) -> Option<(SimTime, Span, Span)> {
     (planned.fault == minority).then_some((start, every, planned.lasts?))
 }
 
+/// The start, interval and length of a recurring fault.
+type Recurrence = (SimTime, Span, Span);
+
 /// The index and the [`recurrence`] of the fault to replace, and the servers.
-fn find(plan: &Plan) -> Option<(usize, (SimTime, Span, Span), Vec<NodeId>)> {
+fn find(plan: &Plan) -> Option<(usize, Recurrence, Vec<NodeId>)> {
     let (fault, times) =
         plan.faults.iter().enumerate().find_map(|(at, one)| Some((at, recurrence(one)?)))?;
     let count = plan.nodes.iter().take_while(|node| node.role == 0).count();

@@ -254,11 +254,7 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     warnings.extend(idle_warning(&variants));
     let mut comparison = Comparison {
         title: title(&first.loaded, &second.loaded),
-        scenario: if first.loaded.plan.scenario == second.loaded.plan.scenario {
-            first.loaded.plan.scenario.clone()
-        } else {
-            format!("{} and {}", first.loaded.plan.scenario, second.loaded.plan.scenario)
-        },
+        scenario: scenario_names(&first.loaded.plan.scenario, &second.loaded.plan.scenario),
         version: env!("CARGO_PKG_VERSION").to_owned(),
         seeds: [seeds.start, seeds.end],
         axes: Vec::new(),
@@ -279,6 +275,10 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     let page = Page::of(comparison, output, text).introduced(&introduction);
     args.open.page(&page.publish(&shelf, "compare", &key, &args.export, &remarks)?);
     Ok(exit)
+}
+
+fn scenario_names(first: &str, second: &str) -> String {
+    if first == second { first.to_owned() } else { format!("{first} and {second}") }
 }
 
 impl Args {

@@ -258,7 +258,7 @@ impl<'a> Graph<'a> {
     fn call(&self, call: &Call) -> String {
         let mut keys = self.address(call.target.operation);
         let mut add = |is_set: bool, key: &str, value: String| {
-            keys.extend(is_set.then(|| format!("{key} = {value}")))
+            keys.extend(is_set.then(|| format!("{key} = {value}")));
         };
         add(round(call.probability) < 1.0, "probability", round(call.probability).to_string());
         add(call.repeats.keys().ne([&1]), "repeat", repeat(&call.repeats));

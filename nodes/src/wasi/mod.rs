@@ -97,7 +97,7 @@ impl Wasi {
         match self.module() {
             Ok(module) => digest.bytes(&module.bytes),
             Err(_) => {
-                digest.bytes(&self.native().iter().flat_map(fs::read).next().unwrap_or_default())
+                digest.bytes(&self.native().iter().flat_map(fs::read).next().unwrap_or_default());
             }
         }
         digest

@@ -71,14 +71,9 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
         .clone()
         .unwrap_or_else(|| Path::new("results").join(format!("grade-{}", exercise.name)));
     probe_folder(&out).map_err(|error| {
-        Failure::new(
-            format!(
-                "cannot write to {}: {}",
-                display_path(&out),
-                console::describe_io_error(&error)
-            ),
-            "choose another folder with --out DIR",
-        )
+        let why = console::describe_io_error(&error);
+        let what = format!("cannot write to {}: {why}", display_path(&out));
+        Failure::new(what, "choose another folder with --out DIR")
     })?;
     let files =
         [&args.csv, &args.junit, &args.gradescope].into_iter().flatten().map(PathBuf::as_path);

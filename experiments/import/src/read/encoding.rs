@@ -5,6 +5,9 @@ use std::io::{self, BufRead, BufReader, Read};
 
 use flate2::bufread::MultiGzDecoder;
 
+/// Reads a UTF-16 code unit in one byte order.
+type CodeUnit = fn([u8; 2]) -> u16;
+
 type Stream<'a> = BufReader<Box<dyn Read + 'a>>;
 
 pub(super) fn decode<'a>(input: impl Read + 'a) -> io::Result<Box<dyn Read + 'a>> {
@@ -12,7 +15,7 @@ pub(super) fn decode<'a>(input: impl Read + 'a) -> io::Result<Box<dyn Read + 'a>
     if stream.fill_buf()?.starts_with(b"\x1f\x8b") {
         stream = BufReader::new(Box::new(MultiGzDecoder::new(stream)));
     }
-    let (mark, unit): (usize, Option<fn([u8; 2]) -> u16>) = match stream.fill_buf()? {
+    let (mark, unit): (usize, Option<CodeUnit>) = match stream.fill_buf()? {
         [0xef, 0xbb, 0xbf, ..] => (3, None),
         [0xff, 0xfe, ..] => (2, Some(u16::from_le_bytes)),
         [0xfe, 0xff, ..] => (2, Some(u16::from_be_bytes)),

@@ -211,7 +211,7 @@ mod tests {
             |config| config.slow_call_duration_threshold = Some(Span::secs(1000)),
             // A call is slow exactly at the threshold.
             |config| {
-                config.slow_call_duration_threshold = config.slow_after().map(|at| at - Span(1))
+                config.slow_call_duration_threshold = config.slow_after().map(|at| at - Span(1));
             },
             // The open state ends exactly after the wait.
             |config| config.wait_duration_in_open_state.0 -= 1,

@@ -176,10 +176,10 @@ impl Caller {
                 }
             }
             Input::Timer(Timer::PoolTimeout(callee, id)) => {
-                self.on_pool_timeout(callee as usize, id, fx)
+                self.on_pool_timeout(callee as usize, id, fx);
             }
             Input::Timer(Timer::Connect(edge, replica)) => {
-                self.on_connect_timer(edge as usize, replica, fx)
+                self.on_connect_timer(edge as usize, replica, fx);
             }
             Input::Timer(Timer::Sweep(edge)) => {
                 let config = self.config(edge, fx);

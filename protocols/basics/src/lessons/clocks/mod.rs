@@ -196,7 +196,6 @@ pub struct Process {
 }
 
 /// Formats only the persistent fields, because scripts print a process as its disk record.
-#[expect(clippy::missing_fields_in_debug)]
 impl fmt::Debug for Process {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Process { lamport, vector, .. } = self;

@@ -110,7 +110,7 @@ impl Review<'_> {
         match (config.max_surge.hundredths(1), config.max_unavailable.hundredths(1)) {
             (None, _) => self.reject("deployment.max_surge", "invalid `max_surge`", help),
             (_, None) => {
-                self.reject("deployment.max_unavailable", "invalid `max_unavailable`", help)
+                self.reject("deployment.max_unavailable", "invalid `max_unavailable`", help);
             }
             (_, Some(101..)) if is_percent => {
                 self.reject("deployment.max_unavailable", "`max_unavailable` exceeds 100%", help);
