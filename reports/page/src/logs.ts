@@ -131,7 +131,7 @@ export function logs(trace: Trace, scene: Scene, nodes: number[], size: number, 
     const mark = Math.min(strip.committed, strip.last, end) - begin + 1;
     if (highlight && mark > 0) drawn += `<path class="commit-mark" d="M${px(left + mark * wide)} ${px(y - 2)}v${px(high + 4)}"/>`;
     if (!strip.isDown) return drawn;
-    const ends = missing(strip) > 0 ? `${missing(strip)} missing from the leader` : strip.last ? `ends at ${hasRecords ? `offset ${strip.last - 1}` : `index ${strip.last}`}` : "empty";
+    const ends = missing(strip) > 0 ? `${missing(strip)} not copied to the leader` : strip.last ? `ends at ${hasRecords ? `offset ${strip.last - 1}` : `index ${strip.last}`}` : "empty";
     if (strip.last < Math.max(begin, strip.first)) drawn += `<text class="log-index" x="${px(left)}" y="${baseline}" font-size="${px(note)}">${ends}</text>`;
     const [label, about] = strip.isVolatile ? ["at crash", "This is its log when it stopped."] : ["on disk", "Only synced entries are shown."];
     return `<g class="durable">${drawn}<text class="on-disk" x="${px(size - note * 0.4)}" y="${baseline}" font-size="${px(note)}"><title>This node is down. ${about}</title>${label}</text></g>`;
@@ -143,13 +143,13 @@ export function logs(trace: Trace, scene: Scene, nodes: number[], size: number, 
     const every = Math.ceil((measure(String(end), note) + 6) / wide);
     const indices = Array.from({ length: Math.ceil(count / every) }, (_, at) => small(left + (at * every + 0.5) * wide, top - note, String(begin - shift + at * every)));
     const title = line("bold", { x: size / 2, y: font * 0.7 }, `Logs, by ${hasRecords ? "offset" : "index"}`, font * 0.9);
-    const second = lost > 0 ? `red: missing from the leader` : isLabelled ? "each box is one record" : trace.epochName && `number: the entry's ${trace.epochName}`;
+    const second = lost > 0 ? "red: not copied to the new leader" : isLabelled ? "each box is one record" : trace.epochName && `number: the entry's ${trace.epochName}`;
     const legend = [`solid: committed · dashed: not yet`, ...(second ? [second] : [])].map((text, at) => small(size / 2, bottom + note * (0.9 + at * 1.3), text));
     return { drawn: title + indices.join("") + rows.join("") + legend.join(""), height: bottom + note * 3 };
   }
   const name = (index: number, anchor: string, x: number) =>
     `<text class="log-index" x="${px(x)}" y="${px(font * 1.6)}" text-anchor="${anchor}">${index - shift}</text>`;
-  const heading = lost > 0 ? `red: ${lost} missing from the leader` : `log entries${trace.epochName && !isLabelled ? ` by ${trace.epochName}` : ""}`;
+  const heading = lost > 0 ? `red: ${lost} not copied to the leader` : `log entries${trace.epochName && !isLabelled ? ` by ${trace.epochName}` : ""}`;
   const about = `<text class="log-index" x="${px(left + (right - left) / 2)}" y="${px(font * 1.6)}" text-anchor="middle">${heading}</text>`;
   return { drawn: name(begin, "start", left) + about + name(end, "end", right) + rows.join(""), height: font * 2.6 + shown.length * (high + 4) };
 }
