@@ -89,7 +89,7 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     }
     let record = record(catalog, &args.scenario, args.seed, "trace")?;
     let selection = Selection {
-        nodes: nodes(&record, &args.node)?,
+        nodes: args.node.iter().map(|name| find_node(&record, name)).collect::<Result<_, _>>()?,
         kinds: args.kind.clone(),
         from_ns: args.from.map_or(0, |from| from.0),
         to_ns: args.to.map(|to| to.0),
@@ -246,23 +246,27 @@ pub(super) fn with_subcommand(run: &str, subcommand: &str) -> Option<String> {
     )))
 }
 
-/// Resolves the node names of `--node` to indices.
-fn nodes(record: &Record, named: &[String]) -> Result<Vec<u32>, Failure> {
-    let node = |wanted: &String| {
-        let names = || record.nodes.iter().map(|node| node.name.as_str());
-        let place = names().position(|name| name == wanted);
-        place.and_then(|place| u32::try_from(place).ok()).ok_or_else(|| {
-            let help = match nearest(wanted, names()) {
-                Some(near) => format!("did you mean `{near}`?"),
-                None => format!("the nodes are {}", names().collect::<Vec<_>>().join(", ")),
-            };
-            Failure::new(
-                format!("unknown node `{}`", console::escape_controls(wanted)),
-                console::escape_controls(&help),
-            )
-        })
+/// Finds a node by its name, or by the default name for its position. A protocol may rename nodes,
+/// as `maelstrom` calls `client1` `c1`.
+pub(crate) fn find_node(record: &Record, wanted: &str) -> Result<u32, Failure> {
+    let names = || record.nodes.iter().map(|node| node.name.as_str());
+    let by_default_name = || {
+        let prefix = wanted.trim_end_matches(|letter: char| letter.is_ascii_digit());
+        let role = if prefix == "n" { &record.nodes.first()?.role } else { prefix };
+        let mut of_role = (0..).zip(&*record.nodes).filter(|(_, node)| node.role == role);
+        Some(of_role.nth(wanted[prefix.len()..].parse::<usize>().ok()?.checked_sub(1)?)?.0)
     };
-    named.iter().map(node).collect()
+    let found = (0..).zip(names()).find(|(_, name)| *name == wanted).map(|(index, _)| index);
+    found.or_else(by_default_name).ok_or_else(|| {
+        let help = match nearest(wanted, names()) {
+            Some(near) => format!("did you mean `{near}`?"),
+            None => format!("the nodes are {}", names().collect::<Vec<_>>().join(", ")),
+        };
+        Failure::new(
+            format!("unknown node `{}`", console::escape_controls(wanted)),
+            console::escape_controls(&help),
+        )
+    })
 }
 
 #[cfg(test)]

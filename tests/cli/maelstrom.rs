@@ -164,4 +164,10 @@ fn results_name_nodes_as_programs_do_and_keep_their_stderr() {
     // The node logs one line for each request.
     assert!(lines[0] > 0 && lines[1] > 0, "{lines:?}");
     assert_eq!(digests[0]["operations"]["ok"], lines[0] + lines[1]);
+    let trace = |nodes: &str, code| {
+        let line = format!("trace maelstrom/echo --set cluster.servers=2 --to 1s --node {nodes}");
+        run(&dir, "echo.right", &line).exits(code).out
+    };
+    assert_eq!(trace("n0,c1", 0), trace("n2,client1", 0));
+    trace("n3", 2);
 }

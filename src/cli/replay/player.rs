@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use rehearsal_reports::trace::{Columns, sentence};
-use rehearsal_scenarios::nearest;
 use rehearsal_sim::record::{Health, Record, Row, RowKind, readable};
 use rehearsal_sim::time::{SimTime, Span};
 
@@ -293,21 +292,9 @@ impl<'a> Player<'a> {
 
     /// Formats the state of the named node. An empty name selects the node of the current step.
     pub(super) fn state(&self, name: &str) -> Result<String, Failure> {
-        let names = || self.record.nodes.iter().map(|node| node.name.as_str());
-        let here = self.record.trace.row(self.row).and_then(|row| row.node);
-        let index = match name {
-            "" => here.or(Some(0)),
-            _ => (0..).zip(names()).find(|(_, of)| *of == name).map(|(index, _)| index),
-        };
-        let Some(node) = index else {
-            let help = match nearest(name, names()) {
-                Some(near) => format!("did you mean `{near}`?"),
-                None => format!("the nodes are {}", names().collect::<Vec<_>>().join(", ")),
-            };
-            return Err(Failure::new(
-                format!("unknown node `{}`", console::escape_controls(name)),
-                help,
-            ));
+        let node = match name {
+            "" => self.record.trace.row(self.row).and_then(|row| row.node).unwrap_or(0),
+            _ => crate::cli::trace::find_node(self.record, name)?,
         };
         let name = &self.record.nodes[node as usize].name;
         let fields = self.fields(node, self.row);
