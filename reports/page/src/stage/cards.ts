@@ -5,7 +5,7 @@ import { fieldLabel } from "../labels";
 import { inWords, queues } from "../shapes";
 import { Health, type Field, type Operation, type Trace } from "../trace";
 import { epochClass, escape, namePrefix } from "../words";
-import { items, tally, type Tally } from "./declared";
+import { items, STAGE, tally, type Tally } from "./declared";
 import type { Moment, StagedRun } from "./run";
 import { fit, line, measure, rect, type Box } from "./text";
 
@@ -32,7 +32,7 @@ const lineHeight = (of: Line): number => scale(of) * LINE_HEIGHT + (dots(of) ? 0
 function status(trace: Trace, node: number, moment: Moment): string {
   const standing = trace.standing(node, moment);
   if (standing && standing.health !== Health.Up) return standing.health === Health.Down ? "✕ down" : "paused";
-  const epoch = standing?.epoch ? `${trace.epochName ?? "epoch"} ${standing.epoch}` : "";
+  const epoch = standing?.epoch && trace.epochName ? `${trace.epochName} ${standing.epoch}` : "";
   const { name, role } = trace.facts.nodes[node];
   const hasOwnName = namePrefix(name) !== "n" || role === "node";
   return [standing?.rank, epoch].filter(Boolean).join(", ") || (hasOwnName ? "" : role);
@@ -73,7 +73,8 @@ function lines(run: StagedRun, node: number, moment: Moment, isCompact: boolean)
     all.push(
       ...values.map((text): Line => ({ kind: "value", text })),
       ...items(fields, "tasks").map((text): Line => ({ kind: "task", text })),
-      ...ownQueues(fields).slice(0, 2),
+      // A protocol that declares values has chosen what matters.
+      ...(trace.c.fields.includes(`${STAGE}values`) ? [] : ownQueues(fields).slice(0, 2)),
       ...(votes ? [{ kind: "tally" as const, text: `${votes.name}: ${votes.count}, needs ${votes.needed}`, tally: votes }] : []),
       ...operation(run, node, moment),
     );

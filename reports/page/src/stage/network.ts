@@ -16,6 +16,9 @@ const [ARRIVED_STAYS, LOST_STAYS] = [0.3, 2.2];
 /** The part of its route that a message covers at once, so that a new one is visible. */
 const HEAD_START = 0.35;
 
+/** Where a link is drawn as broken. Links often cross in the middle. */
+const CUT_AT = 0.7;
+
 type Router = (from: number, to: number, aside: number) => Route;
 
 function visible(run: StagedRun, { now, row, recap }: Moment): number[] {
@@ -62,12 +65,12 @@ function links(run: StagedRun, { now }: Moment, between: Router, font: number): 
   const broken = cut.slice(0, MAX_LINKS).map(([a, b]) => {
     const points = between(a, b, 0);
     const gap = Math.min(0.2, (font * 0.4) / Math.hypot(points[0].x - points.at(-1)!.x, points[0].y - points.at(-1)!.y));
-    const slashes = [0.5 - gap, 0.5 + gap].map((fraction) => {
+    const slashes = [CUT_AT - gap, CUT_AT + gap].map((fraction) => {
       const { x, y, dx, dy } = along(points, fraction);
       const [sx, sy] = [(dx * 0.2 - dy * 0.55) * font, (dy * 0.2 + dx * 0.55) * font];
       return `M${px(x - sx)} ${px(y - sy)}L${px(x + sx)} ${px(y + sy)}`;
     });
-    return `<g class="cut"><path class="wire" d="${path(points, 0, 0.5 - gap)}${path(points, 0.5 + gap, 1)}"/><path d="${slashes.join("")}"/></g>`;
+    return `<g class="cut"><path class="wire" d="${path(points, 0, CUT_AT - gap)}${path(points, CUT_AT + gap, 1)}"/><path d="${slashes.join("")}"/></g>`;
   });
   return whole.map(([a, b]) => `<path class="wire" d="${path(between(a, b, 0), 0, 1)}"/>`).join("") + broken.join("");
 }
