@@ -116,6 +116,14 @@ fn final_polls_reach_every_key_that_was_replaced() {
 }
 
 #[test]
+fn a_challenge_fails_if_updates_stop_being_acknowledged() {
+    let dir = TestDir::new();
+    let line = "run glomers/4 --set workload.rate=10/s --no-trace";
+    let out = run(&dir, "g-counter.serves-first", line).exits(1).out;
+    assert!(out.contains("no update succeeded after"), "{out}");
+}
+
+#[test]
 fn clients_wait_for_their_replies() {
     let options = "--node-count 2 --time-limit 2 --latency 100 --rate 1000 --concurrency";
     let called = |clients: u64| {

@@ -56,7 +56,12 @@ impl Wasi {
                 .map_err(|reason| Unavailable { reason, is_compile_error: false }),
             Err(output) => Err(Unavailable {
                 is_compile_error: output.lines().any(|line| line.starts_with("# ")),
-                reason: format!("it does not build for WASI:\n{output}"),
+                // A grading note shows only the first line, so that line needs the cause.
+                reason: format!(
+                    "it does not build for WASI: {}",
+                    Vec::from_iter(output.lines().filter(|line| !line.starts_with("# ")))
+                        .join("\n")
+                ),
             }),
         };
         Wasi { module, source: Some(source) }

@@ -26,6 +26,8 @@ const MIN_READS: usize = 5;
 /// all of a smaller group could fail by chance.
 const MIN_MAJORITY_REQUESTS: usize = 20;
 const MIN_UPDATES: usize = 20;
+/// The same for blocking clients, each of which waits for a timeout before its next request.
+const MIN_BLOCKING_UPDATES: usize = 3;
 
 struct Attempt {
     server: NodeId,
@@ -96,7 +98,9 @@ impl Monitor<Event> for Availability {
         let mut due = partitions.iter().filter(|one| session.config.nemesis && is_due(one));
         due.try_for_each(|partition| self.check(partition, &session))?;
         if session.workload.converges() && session.failure.get().is_none() {
-            self.check_updates(partitions)?;
+            let least =
+                if session.config.blocking_clients { MIN_BLOCKING_UPDATES } else { MIN_UPDATES };
+            self.check_updates(partitions, least)?;
         }
         Ok(())
     }
@@ -127,7 +131,11 @@ impl Availability {
     /// Fails if the cluster stopped acknowledging updates early in the run. The history check
     /// misses this, because unacknowledged updates allow any final value. Updates sent during a
     /// partition do not count, because a correct program may wait for every server.
-    fn check_updates(&self, partitions: &[Partition]) -> Result<(), InvariantViolation> {
+    fn check_updates(
+        &self,
+        partitions: &[Partition],
+        least: usize,
+    ) -> Result<(), InvariantViolation> {
         let updates = || self.attempts.iter().filter(|one| !one.is_read);
         // If no update ever succeeded, the history check already reports the run as inconclusive.
         let Some(last) = updates().filter_map(|one| one.succeeded).max() else { return Ok(()) };
@@ -135,7 +143,7 @@ impl Availability {
             |at: &SimTime| !partitions.iter().any(|one| (one.from..one.to).contains(at));
         let calls = Vec::from_iter(updates().map(|one| one.called).filter(is_connected));
         let unserved = calls.iter().filter(|at| **at > last).count();
-        if unserved < MIN_UPDATES || unserved * 3 < calls.len() * 2 {
+        if unserved < least || unserved * 3 < calls.len() * 2 {
             return Ok(());
         }
         let message = format!(
