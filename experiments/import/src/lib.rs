@@ -29,7 +29,7 @@ use rehearsal_experiments::error::Failure;
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::record::Latency;
 
-use warnings::Warnings;
+use warnings::{Warning, Warnings};
 
 /// The protocol of an imported scenario.
 pub const PROTOCOL: &str = "services";
@@ -81,6 +81,8 @@ pub fn import(
     progress(Progress::Modelling);
     let span_count = spans.len() as u64;
     let traces = requests::extract(&tree::link(spans, &mut warnings)?, &mut names, &mut warnings)?;
+    let starts = traces.roots().iter().map(|root| root.start).collect();
+    warnings.add(Warning::Gap, usize::from(warnings::has_dominant_gap(starts)));
     let services = names::identifiers(&traces, &names, catalog)?;
     let source = scenario::Source::new(&traces, &names, &services);
     let fit = fit::best(&source, catalog)?;

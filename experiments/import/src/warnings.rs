@@ -21,6 +21,7 @@ pub(crate) enum Warning {
     PooledNames,
     Overlap,
     HiddenErrors,
+    Gap,
 }
 
 impl Warning {
@@ -47,6 +48,9 @@ impl Warning {
             Warning::Overlap => {
                 ("request", "with irregularly overlapping calls: own time absorbs the difference")
             }
+            Warning::Gap => {
+                ("gap", "between traces covers most of their time range: check `workload.rate`")
+            }
             Warning::HiddenErrors => {
                 ("failed request", "whose operation never succeeded: treated as successful")
             }
@@ -70,5 +74,25 @@ impl Warnings {
             format!("{} {rest}", counted(*count, noun))
         };
         self.0.iter().map(line).collect()
+    }
+}
+
+/// Whether one gap between start times covers most of their range, as a wrong clock or two separate
+/// recordings cause. The arrival rate is then too low. A few traces can have such a gap by chance.
+pub(crate) fn has_dominant_gap(mut starts: Vec<u64>) -> bool {
+    starts.sort_unstable();
+    let longest = starts.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap_or(0);
+    starts.len() >= 20 && longest > (starts[starts.len() - 1] - starts[0]) / 2
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_outlying_start_time_is_a_dominant_gap() {
+        let even = || (1_000..1_030).rev();
+        assert!(!has_dominant_gap(even().collect()) && !has_dominant_gap(Vec::new()));
+        assert!(has_dominant_gap(even().chain([0]).collect()));
     }
 }
