@@ -23,7 +23,7 @@ pub(crate) struct StepTable {
     /// The trace row that the caption describes.
     pub(crate) event: Option<EventTable>,
     /// Conditions on view fields, by node: `state.n1.rank = "leader"`. A value is the exact text,
-    /// `">= 10"`, `"<= 10"` or `"has WORDS"`. The field `process` is `up`, `down` or `paused`.
+    /// `">= 10"`, `"<= 10"` or `"has PHRASE"`. The field `process` is `up`, `down` or `paused`.
     /// `state.workload` has `calls`, `sent`, `ok`, `failed`, `p50_ms` and `p99_ms` over the last
     /// second.
     #[schemars(with = "Option<BTreeMap<String, BTreeMap<String, String>>>")]

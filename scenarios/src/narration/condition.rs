@@ -19,12 +19,15 @@ enum Test {
 }
 
 impl Condition {
-    /// Returns `None` if a comparison is not followed by a number.
+    /// Returns `None` for an incomplete or unknown operator.
     pub(super) fn parse(node: &str, field: &str, text: &str) -> Option<Condition> {
         let number = |text: &str| text.trim().parse().ok().filter(|bound: &f64| bound.is_finite());
         let test = match text.split_at_checked(2) {
             Some((">=", bound)) => Test::AtLeast(number(bound)?),
             Some(("<=", bound)) => Test::AtMost(number(bound)?),
+            _ if text.trim_end() == "has" || text.starts_with("> ") || text.starts_with("< ") => {
+                return None;
+            }
             _ if text.starts_with("has ") => Test::Has,
             _ => Test::Equals,
         };
@@ -37,7 +40,7 @@ impl Condition {
             Test::Equals => value == self.text,
             Test::AtLeast(bound) => first_number(value).is_some_and(|number| number >= bound),
             Test::AtMost(bound) => first_number(value).is_some_and(|number| number <= bound),
-            Test::Has => has_words(value, &self.text["has ".len()..]),
+            Test::Has => has_phrase(value, self.text["has ".len()..].trim()),
         }
     }
 }
@@ -51,15 +54,18 @@ fn first_number(text: &str) -> Option<f64> {
     Some(if text[..start].ends_with('-') { -number } else { number })
 }
 
-/// Whether `text` contains each of the words. `term=2` does not match `term=21`.
+/// Whether `text` contains each of the words, in any order.
 pub(super) fn has_words(text: &str, words: &str) -> bool {
+    words.split_whitespace().all(|word| has_phrase(text, word))
+}
+
+/// Whether `text` contains the phrase as whole words: `term=2` does not match `term=21`.
+fn has_phrase(text: &str, phrase: &str) -> bool {
     let is_letter = |letter: Option<char>| letter.is_some_and(|c| c.is_alphanumeric() || c == '_');
-    words.split_whitespace().all(|word| {
-        text.match_indices(word).any(|(start, _)| {
-            let (before, after) = (&text[..start], &text[start + word.len()..]);
-            !(is_letter(before.chars().next_back()) && is_letter(word.chars().next())
-                || is_letter(word.chars().next_back()) && is_letter(after.chars().next()))
-        })
+    text.match_indices(phrase).any(|(start, _)| {
+        let (before, after) = (&text[..start], &text[start + phrase.len()..]);
+        !(is_letter(before.chars().next_back()) && is_letter(phrase.chars().next())
+            || is_letter(phrase.chars().next_back()) && is_letter(after.chars().next()))
     })
 }
 
@@ -74,12 +80,15 @@ mod tests {
             (">= 3", "[3/8]", "[2/8]"),
             (">= 2", "2..9, 4 committed", "none"),
             ("<= -1.5", "-1.5 ms", "1.5 ms"),
-            ("has term=2 noop", "term=2 entries=[2@2 noop]", "term=21 entries=[2@2 noop]"),
+            ("has term=2", "term=2 entries=[2@2 noop]", "term=21 entries=[2@2 noop]"),
+            ("has 2 committed", "1..2, 2 committed", "1..2, 1 committed"),
             ("has [1,", "vector [1, 0]", "vector [11, 0]"),
         ] {
             let condition = Condition::parse("n1", "field", condition).unwrap();
             assert!(condition.holds(accepted) && !condition.holds(rejected), "{condition:?}");
         }
-        assert!(Condition::parse("n1", "field", ">= many").is_none());
+        for invalid in [">= many", "> 1", "has "] {
+            assert!(Condition::parse("n1", "field", invalid).is_none(), "{invalid}");
+        }
     }
 }

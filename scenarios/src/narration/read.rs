@@ -1,12 +1,14 @@
 //! Reads and validates `[[step]]` and `[stage]`.
 
+use std::collections::BTreeSet;
+
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::Plan;
 use rehearsal_sim::record::{NarratedStep, RowKind, StageOptions};
 use serde_json::{Map, Value};
 
 use super::condition::Condition;
-use super::search::{WORKLOAD, WORKLOAD_FIELDS};
+use super::search::{PROCESS, PROCESS_STATES, WORKLOAD, WORKLOAD_FIELDS};
 use super::{Event, KEYS, Script, Step};
 use crate::language::{EventTable, StageTable, StepTable, VIEWS};
 use crate::read::LoadContext;
@@ -152,10 +154,14 @@ impl Reader<'_, '_> {
         match (&table.ask, &table.choices, &table.answer) {
             (None, None, None) => {}
             (Some(_), Some(choices), Some(answer)) => {
-                if !(2..=4).contains(&choices.len()) {
+                let distinct: BTreeSet<&str> = choices.iter().map(|choice| choice.trim()).collect();
+                if !(2..=4).contains(&choices.len())
+                    || distinct.len() < choices.len()
+                    || distinct.contains("")
+                {
                     self.error(
                         &path.key("choices"),
-                        "a question has 2 to 4 choices",
+                        "a question has 2 to 4 different choices, none of them empty",
                         "change the list",
                     );
                 }
@@ -214,6 +220,9 @@ impl Reader<'_, '_> {
                 if node == WORKLOAD {
                     self.require_known(&at, "workload figure", field, &WORKLOAD_FIELDS);
                 }
+                if let (PROCESS, Some(state)) = (field.as_str(), value.as_str()) {
+                    self.require_known(&at, "process state", state, &PROCESS_STATES);
+                }
                 let condition = match value {
                     Value::String(text) => Condition::parse(node, field, text),
                     Value::Number(_) | Value::Bool(_) => {
@@ -222,7 +231,7 @@ impl Reader<'_, '_> {
                     _ => None,
                 };
                 if condition.is_none() {
-                    let help = "write the exact text, \">= 10\", \"<= 10\" or \"has WORDS\"";
+                    let help = "write the exact text, \">= 10\", \"<= 10\" or \"has PHRASE\"";
                     self.error(&at, "invalid condition", help);
                 }
                 conditions.extend(condition);

@@ -16,6 +16,9 @@ use super::{Event, Step};
 pub(super) const WORKLOAD: &str = "workload";
 /// The figures of [`WORKLOAD`]. The stage's `load` view shows the same ones.
 pub(super) const WORKLOAD_FIELDS: [&str; 6] = ["calls", "sent", "ok", "failed", "p50_ms", "p99_ms"];
+/// The field for a node's health, and its values in the order of [`Health`].
+pub(super) const PROCESS: &str = "process";
+pub(super) const PROCESS_STATES: [&str; 3] = ["up", "down", "paused"];
 const WORKLOAD_WINDOW_NS: u64 = 1_000_000_000;
 
 /// A place in the run: a time, and the number of rows that earlier steps have used up.
@@ -107,16 +110,20 @@ impl<'a> Run<'a> {
         if from > before {
             return Err(format!("the previous step is later, at {}", SimTime(from)));
         }
-        let mut first_mismatch = None;
+        // The candidate that met the most conditions explains a failure best.
+        let mut closest = None;
         let candidates = self.candidates(step.event.as_ref(), Position { at_ns: from, ..previous });
         for found in candidates.filter(|found| (from..=before).contains(&found.at_ns)) {
-            let mut values = step.state.iter().map(|one| (one, self.value(one, found.at_ns)));
-            match values.find(|(one, value)| !value.as_ref().is_some_and(|text| one.holds(text))) {
-                None => return Ok(found),
-                Some(mismatch) => first_mismatch.get_or_insert((found.at_ns, mismatch)),
-            };
+            let values = step.state.iter().map(|one| (one, self.value(step, one, found.at_ns)));
+            let mut unmet =
+                values.filter(|(one, value)| !value.as_ref().is_some_and(|text| one.holds(text)));
+            let Some(mismatch) = unmet.next() else { return Ok(found) };
+            let others = unmet.count();
+            if closest.as_ref().is_none_or(|(fewest, _)| others < *fewest) {
+                closest = Some((others, (found.at_ns, mismatch)));
+            }
         }
-        Err(match (first_mismatch, &step.event) {
+        Err(match (closest.map(|(_, mismatch)| mismatch), &step.event) {
             (Some((at_ns, (Condition { node, field, text, .. }, value))), _) => {
                 let value = value.map_or("absent".to_owned(), |value| format!("{value:?}"));
                 format!("at {}, {node}.{field} is {value}, not {text:?}", SimTime(at_ns))
@@ -165,20 +172,28 @@ impl<'a> Run<'a> {
             && has_words(&format!("{} {}", row.message().0, row.display()), &event.words)
     }
 
-    /// The value of a condition's field at the end of an instant.
-    fn value(&self, Condition { node, field, .. }: &Condition, at_ns: u64) -> Option<String> {
+    /// The value of a condition's field at the end of an instant. A node that is down keeps its
+    /// last state only for a step that checks its `process`.
+    fn value(
+        &self,
+        step: &Step,
+        Condition { node, field, .. }: &Condition,
+        at_ns: u64,
+    ) -> Option<String> {
         if node == WORKLOAD {
             return self.workload_figure(field, at_ns);
         }
-        if field == "process" {
-            let changes = &self.record.standings;
-            let earlier = &changes[..changes.partition_point(|change| change.at_ns <= at_ns)];
-            let own = earlier.iter().rfind(|change| self.name(Some(change.node)) == Some(node));
-            return Some(String::from(match own?.health {
-                Health::Up => "up",
-                Health::Down => "down",
-                Health::Paused => "paused",
-            }));
+        let changes = &self.record.standings;
+        let earlier = &changes[..changes.partition_point(|change| change.at_ns <= at_ns)];
+        let health =
+            earlier.iter().rfind(|change| self.name(Some(change.node)) == Some(node))?.health;
+        if field == PROCESS {
+            return Some(PROCESS_STATES[health as usize].to_owned());
+        }
+        if health == Health::Down
+            && !step.state.iter().any(|one| one.node == *node && one.field == PROCESS)
+        {
+            return None;
         }
         let timeline = self.fields.get(&(node.as_str(), field.as_str()))?;
         timeline[..timeline.partition_point(|(time, _)| *time <= at_ns)].last()?.1.clone()
