@@ -144,7 +144,7 @@ export function logs(trace: Trace, scene: Scene, nodes: number[], size: number, 
     const indices = Array.from({ length: Math.ceil(count / every) }, (_, at) => small(left + (at * every + 0.5) * wide, top - note, String(begin - shift + at * every)));
     const title = line("bold", { x: size / 2, y: font * 0.7 }, `Logs, by ${hasRecords ? "offset" : "index"}`, font * 0.9);
     const second = lost > 0 ? "red: not copied to the new leader" : isLabelled ? "each box is one record" : trace.epochName && `number: the entry's ${trace.epochName}`;
-    const legend = [`solid: committed · dashed: not yet`, ...(second ? [second] : [])].map((text, at) => small(size / 2, bottom + note * (0.9 + at * 1.3), text));
+    const legend = ["solid: the node knows it is committed", ...(second ? [second] : [])].map((text, at) => small(size / 2, bottom + note * (0.9 + at * 1.3), text));
     return { drawn: title + indices.join("") + rows.join("") + legend.join(""), height: bottom + note * 3 };
   }
   const name = (index: number, anchor: string, x: number) =>

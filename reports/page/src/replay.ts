@@ -65,6 +65,8 @@ class Replay {
   private told = "";
   /** Created when it is first shown. */
   private stage: Stage | undefined;
+  /** Whether the presentation began in the diagram, to which Exit then returns. */
+  private presentsDiagram = false;
   /** The run that this one is compared with; it follows. */
   beside: Replay | undefined;
 
@@ -385,11 +387,15 @@ class Replay {
         break;
       case "full":
         // A lesson fills the window already, and the stage cannot show two runs.
+        this.presentsDiagram ||= !this.section.classList.contains("full");
         if (!this.host?.lesson) this.present(!this.beside || !this.section.classList.contains("full"));
         if (!this.beside) this.switchTo(true);
         break;
       case "window":
-        if (!this.host?.lesson) this.present(!this.section.classList.contains("full"));
+        if (this.host?.lesson) break;
+        this.present(!this.section.classList.contains("full"));
+        this.switchTo(this.isStaged && !this.presentsDiagram);
+        this.presentsDiagram = false;
         break;
       case "diagram":
         this.switchTo(false);
@@ -578,7 +584,9 @@ class Replay {
   private key(event: KeyboardEvent): void {
     const target = event.target as HTMLElement;
     const full = this.section.classList.contains("full");
-    if (event.ctrlKey || event.metaKey || event.altKey || target.matches("input, textarea, select")) return;
+    // A presentation remote must keep working after a menu has been used.
+    const isRemote = this.isStaged && target.matches("select") && /^(Page(Up|Down)|Arrow(Left|Right))$/.test(event.key);
+    if (event.ctrlKey || event.metaKey || event.altKey || (target.matches("input, textarea, select") && !isRemote)) return;
     // Outside of the replay, keys scroll the page.
     if (!full && !this.host?.lesson && !this.section.contains(target)) return;
     if (event.key === " " && target.matches("button, [role=button]")) return;

@@ -82,6 +82,8 @@ export function sentence(trace: Trace, row: number): string {
     case Kind.Call:
     case Kind.Reply:
       return `${node}: ${text}`;
+    case Kind.SelfMessage:
+      return `${node} handles its own ${text}`;
     case Kind.Timer:
       return `${node}'s ${text}`;
     case Kind.View: {

@@ -23,7 +23,7 @@ interface Series {
 }
 
 const CHARTS: { series: Series[]; format(value: number): string }[] = [
-  { series: [{ key: "calls", name: "requests" }, { key: "sent", name: "sent" }, { key: "ok", name: "successes" }], format: (value) => `${grouped(Math.round(value))}/s` },
+  { series: [{ key: "calls", name: "new" }, { key: "sent", name: "with retries" }, { key: "ok", name: "succeeded" }], format: (value) => `${grouped(Math.round(value))}/s` },
   { series: [{ key: "p99", name: "p99 latency" }, { key: "p50", name: "median" }], format: span },
 ];
 
@@ -56,7 +56,7 @@ export function load(run: StagedRun, { now }: Moment, width: number, height: num
   const { trace } = run;
   const [all, current] = [samples(run), { time: now, ...figures(run, now) }];
   const hasRetries = all.some(({ calls, sent }) => sent > calls * 1.05);
-  const font = Math.max(8, Math.min(19, width / (hasRetries ? 29 : 25), height / 15));
+  const font = Math.max(8, Math.min(19, width / (hasRetries ? 32 : 25), height / 15));
   const past = [...all.filter(({ time }) => time < now), current];
   const [left, right, each] = [measure("1 000 ms", font * 0.8) + 8, width - font * 1.4, (height - font * 1.3) / CHARTS.length];
   const x = (time: number): number => left + ((right - left) * time) / Math.max(1, trace.end);

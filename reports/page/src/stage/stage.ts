@@ -148,6 +148,8 @@ export class Stage {
     const [play, label] = [this.part("[data-act=play]"), this.isPlaying ? "Pause" : "Play"];
     // Replacing a button's text node during a click would cancel the click in some browsers.
     if (play.textContent !== label) play.textContent = label;
+    const isLast = steps.length > 0 ? index + 1 === steps.length && !this.host.leave : moment.row >= trace.c.rows - 1;
+    this.part("[data-act=next]").setAttribute("aria-disabled", String(isLast));
     Object.assign(this.root.dataset, { step: index + 1, steps: steps.length, state: this.isAsking ? "asking" : this.pending ? "moving" : "still" });
   }
 
@@ -185,7 +187,7 @@ export class Stage {
 
   private answer(index: number): void {
     this.enter(NEXT_MS, this.steps[this.index + 1].choices[index]);
-    this.part("[data-act=next]").focus();
+    this.root.parentElement!.focus({ preventScroll: true });
   }
 
   private next(): void {
