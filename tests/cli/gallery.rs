@@ -93,7 +93,10 @@ fn the_gallery_is_a_self_contained_folder() {
         assert!(index.contains(output), "the index lacks {output}");
     }
     for value in ["1 ms", "5 ms", "20 ms"] {
-        assert!(index.contains(&format!(">{}<", value.replace(' ', ""))), "a bar for {value}");
+        assert!(
+            index.contains(&format!(">latency = {}<", value.replace(' ', ""))),
+            "a bar for {value}"
+        );
     }
     assert!(dir.read("pages/a1.html").contains("id=\"replay\""), "a run is a replay");
     assert!(dir.read("pages/a2.html").contains("id=\"along\""), "a matrix is drawn along its axis");

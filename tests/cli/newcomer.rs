@@ -23,7 +23,7 @@ fn list_has_an_overview_and_a_filter() {
     assert_eq!(dir.run_line("list --json").exits(0).json()[0]["name"], "scenarios");
     for (words, expected) in [
         ("scenarios raft FIGURE", &["raft/figure-7", "raft/figure-8"][..]),
-        ("figure-8", &["raft/figure-8"]),
+        ("figure-7", &["raft/figure-7"]),
         ("exercises quorums", &["quorums"]),
         ("demos raft R4", &["R4"]),
         ("bugs raft older", &["older-term-counted"]),
@@ -56,7 +56,7 @@ fn every_demo_topic_and_exercise_gets_a_hint_in_place_of_a_scenario() {
     topics.dedup();
     topics.iter().for_each(|topic| assert_hint(topic, format!("list scenarios {topic}/`")));
     exercise::names().for_each(|name| assert_hint(name, format!("rehearsal exercise {name}`")));
-    assert_hint("figure-8", "did you mean `raft/figure-8`?".to_owned());
+    assert_hint("figure-7", "did you mean `raft/figure-7`?".to_owned());
 
     let dir = TestDir::new();
     dir.write("quorums/answers.toml", "");

@@ -103,6 +103,8 @@ fn bare_numbers(schema: &Value, found: &mut Vec<String>) {
 fn the_schema_accepts_a_duration_for_every_numeric_time_setting() {
     let (schema, mut found) = (schema(CATALOG), Vec::new());
     bare_numbers(&schema, &mut found);
+    // Its unit is calls or seconds, depending on `sliding_window_type`, as in Resilience4j.
+    found.retain(|key| key != "sliding_window_size");
     bare_numbers(&json!({ "wait.ms": { "type": "integer" } }), &mut found);
     assert_eq!(found, ["wait.ms"], "these need `x-unit`");
     let metric = &schema["properties"]["expect"]["items"]["properties"]["metric"];

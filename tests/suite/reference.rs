@@ -106,6 +106,8 @@ fn integer_ranges_match_what_protocols_accept() {
                 range.split(' ').map(|word| word.parse::<i64>().or(Err(word))).collect();
             let (min, max) = match words[..] {
                 _ if key.contains("NAME") || key.contains("[]") => continue,
+                // The client shares its table with `calls`, but makes only one call.
+                _ if key == "services.client.repeat_concurrency" => continue,
                 // The reference shares this row with `kafka`. The pipeline's smaller maximum is
                 // stated on its own page.
                 _ if key == "pipeline.broker.num.partitions" => (1, Some(1024)),

@@ -32,8 +32,7 @@ impl Grid<'_> {
         if self.points.len() < 2 {
             return Vec::new();
         }
-        // A line between two points would suggest values between them that were not measured.
-        let layout = Layout::of(self).filter(|_| self.points.len() > 2 || !self.theory.is_empty());
+        let layout = Layout::of(self);
         let is_load = layout.as_ref().is_some_and(|layout| layout.is_load);
         let mut keys: Vec<&str> = self.theory.iter().map(|theory| theory.key).collect();
         let mut others = [&LATENCIES[..], &[THROUGHPUT], &self.metrics()].concat();

@@ -6,8 +6,17 @@ use rehearsal_scenarios::library::ALL;
 
 #[test]
 fn every_topic_folder_is_bundled() {
-    let others =
-        ["src", "tests", "target", "exercises", "gallery", "glomers", "maelstrom", "validation"];
+    let others = [
+        "src",
+        "tests",
+        "target",
+        "course",
+        "exercises",
+        "gallery",
+        "glomers",
+        "maelstrom",
+        "validation",
+    ];
     let mut folders: Vec<String> = fs::read_dir(env!("CARGO_MANIFEST_DIR"))
         .unwrap()
         .map(Result::unwrap)

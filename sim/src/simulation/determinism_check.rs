@@ -40,6 +40,9 @@ fn lockstep<'a>(
 ) -> Result<Record, Box<Divergence>> {
     first.simulation.env_mut().progress = options.progress;
     first.kept = (options.trace_rows > 0).then(|| Tracer::new(options.trace_rows));
+    if let Some(tracer) = &mut first.kept {
+        tracer.keeps_first_failure = first.simulation.plan().faults.is_empty();
+    }
     let mut common = VecDeque::new();
     first.begin();
     second.begin();

@@ -150,7 +150,7 @@ impl<'a> CourseBuild<'a> {
         let summary_step = part.summary_step.unwrap_or(steps);
         if !(1..=steps).contains(&summary_step) {
             return Err(Failure::new(
-                format!("{} has no step {}", part.scenario, summary_step.max(1)),
+                format!("{} has no step {}", part.scenario, part.summary_step.unwrap_or(1)),
                 "add [[step]] tables to the scenario; see docs/guides/narration.md",
             ));
         }

@@ -128,7 +128,7 @@ fn read(args: &Args) -> Result<Gallery, Failure> {
     let mut gallery = Gallery::read(&text).map_err(|why| {
         Failure::new(
             format!("{} is not a valid gallery file: {why}", results::display_path(file)),
-            "see docs/guides/gallery.md for an example",
+            "see docs/guides/gallery.md for an example; a course file needs --course",
         )
     })?;
     for hidden in gallery.resolve_paths(file.parent().unwrap_or(file)) {

@@ -62,7 +62,7 @@ fn matrix(page: &Page, variants: &Variants, jobs: Option<u16>) -> Result<Finishe
         json: false,
         out: Path::new(""),
     };
-    let compared = compare(&request, variants.clone())?.comparison;
+    let mut compared = compare(&request, variants.clone())?.comparison;
     let axes = || compared.axes.iter().enumerate().filter(|(_, axis)| axis.values.len() > 1);
     let names = compared.variants.iter().map(|variant| {
         let value = |(at, axis): (usize, &rehearsal_reports::comparison::Axis)| {
@@ -79,16 +79,21 @@ fn matrix(page: &Page, variants: &Variants, jobs: Option<u16>) -> Result<Finishe
         .zip(compared.variants.iter().map(|variant| variant.heads.as_slice()))
         .collect();
     let heads: Vec<RunSummary> = all.iter().flat_map(|(_, heads)| heads.iter().cloned()).collect();
+    let (numbers, bars) = (numbers(page, &all)?, bars(page, &all)?);
+    // Named values are drawn as bars. A line between two settings would suggest unmeasured values.
+    if let ([axis], 2, true) = (&mut compared.axes[..], names.len(), compared.theory.is_empty()) {
+        axis.values = names;
+    }
     Ok(Finished {
         show: DemoRun {
             says: page.spec.says.clone(),
             link: page.file.clone(),
             picture: String::new(),
             ended: ended(page, &heads),
-            numbers: numbers(page, &all)?,
+            numbers,
             command: compared.command.clone(),
         },
-        bars: bars(page, &all)?,
+        bars,
         text: with_introduction(&comparison(&compared), &introduction(&variants.points)),
     })
 }

@@ -72,6 +72,15 @@ const PATHS: &[(&str, &str, Role)] = &[
     ("new", "from", Role::Input),
     ("new", "out", Role::File(Kind::Starter)),
     ("man", "out", Role::Folder(&[])),
+    ("run", "bin", Role::Input),
+    ("sweep", "bin", Role::Input),
+    ("merge", "bin", Role::Input),
+    ("explore", "bin", Role::Input),
+    ("shrink", "bin", Role::Input),
+    ("compare", "bin", Role::Input),
+    ("search", "bin", Role::Input),
+    ("trace", "bin", Role::Input),
+    ("replay", "bin", Role::Input),
 ];
 
 /// Checks, before any work is done, that each output file may be written and is neither an input

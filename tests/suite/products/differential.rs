@@ -76,9 +76,9 @@ fn observe(record: &Record) -> Vec<Observation> {
     let mut requests = Vec::new();
     for row in record.trace.rows() {
         let text = row.text();
-        let request = text.split_once(" key: ").map(|(_, rest)| {
+        let request = text.split_once(" key=").map(|(_, rest)| {
             let position =
-                KEYS.split_whitespace().position(|key| rest.split(',').next() == Some(key));
+                KEYS.split_whitespace().position(|key| rest.split(' ').next() == Some(key));
             position.expect("keys.txt lists the workload's keys")
         });
         match (row.kind, request) {

@@ -88,7 +88,7 @@ impl protocol::Message for Message {
             Message::Request { ticket, demand, key, size, class } => {
                 write!(
                     f,
-                    "Request key={key} demand={demand} | ticket={ticket} size={size} class={class}"
+                    "Request | key={key} demand={demand} ticket={ticket} size={size} class={class}"
                 )
             }
             Message::Response { ticket, status } => {
