@@ -56,6 +56,8 @@ pub struct Uses {
     pub(crate) leader_ranks: &'static [&'static str],
     has_linux_tcp: bool,
     pub(crate) resets_on_kill: bool,
+    /// How many of the message, timer and event kinds can occur, if not all.
+    pub(crate) kinds: Option<[usize; 3]>,
 }
 
 /// Roles after the 64th share a bit.
@@ -124,6 +126,7 @@ impl Uses {
         for config in plan.nodes.iter().filter_map(|node| node.config.as_ref()) {
             let own = P::uses(downcast_config(config))?;
             all.roles.iter_mut().zip(own.roles).for_each(|(all, own)| *all |= own);
+            all.kinds = all.kinds.filter(|_| all.kinds == own.kinds);
         }
         Some(all)
     }
@@ -132,6 +135,13 @@ impl Uses {
 /// For the scenario loader. Not a stable API.
 #[doc(hidden)]
 impl Uses {
+    /// Declares that only the first kinds of messages, timers and events can occur. Generated
+    /// faults ignore the others, so an optional mechanism does not change what a seed generates.
+    #[must_use]
+    pub fn first_kinds(self, messages: usize, timers: usize, events: usize) -> Uses {
+        Uses { kinds: Some([messages, timers, events]), ..self }
+    }
+
     /// Whether a role, given by its index, uses a feature.
     pub fn has_on(&self, feature: Feature, role: usize) -> bool {
         self.roles[feature as usize] & bit(role) != 0

@@ -49,7 +49,7 @@ impl Space {
             heal,
             restarts_at_heal: false,
             latency: plan.network.latency.median().0.max(MIN_LATENCY).min(heal / 16),
-            entry,
+            entry: entry.with_kinds_of(plan),
             nodes: plan.nodes.iter().map(|node| (node.name.clone(), node.role)).collect(),
             roles,
         }

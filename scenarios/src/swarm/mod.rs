@@ -213,7 +213,7 @@ impl Swarm {
             round_trip: Span(plan.network.latency.median().0.saturating_mul(2)).min(MAX_ROUND_TRIP),
             scenario: plan.scenario.clone(),
             catalog: catalog.to_vec(),
-            entry: *entry,
+            entry: entry.with_kinds_of(plan),
             profiles,
             families,
             roles,

@@ -106,6 +106,17 @@ impl Entry {
         (self.capabilities()?.uses)(plan)
     }
 
+    /// This entry without the kinds that cannot occur in a plan. See [`Uses::first_kinds`].
+    #[must_use]
+    pub fn with_kinds_of(mut self, plan: &Plan) -> Entry {
+        if let Some([messages, timers, events]) = self.uses(plan).and_then(|uses| uses.kinds) {
+            self.messages = &self.messages[..messages];
+            self.timers = &self.timers[..timers];
+            self.events = &self.events[..events];
+        }
+        self
+    }
+
     /// [`Protocol::uses`] with the default settings.
     pub fn default_uses(&self) -> Option<Uses> {
         (self.capabilities()?.default_uses)()

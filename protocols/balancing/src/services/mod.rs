@@ -171,6 +171,8 @@ impl Protocol for Services {
             .with(Feature::RequestSize)
             .resets_on_kill()
             .hint(Feature::Disk, "only a service with `store` in `[services.graph]` has a disk");
+        // The later kinds, from `Connect`, `Transmit` and `CacheWarmed` on, are optional.
+        let uses = if config.has_optional_kinds() { uses } else { uses.first_kinds(4, 6, 13) };
         let has_disk = config.graph.has_store || config.graph.has_controller();
         Some(if has_disk { uses.on(Feature::Disk, &[Role::Replica]) } else { uses })
     }

@@ -202,6 +202,19 @@ impl Config {
         self.graph.handlers.iter().flat_map(|handlers| &handlers.edges).chain([&self.client])
     }
 
+    /// Whether a mechanism with its own messages, timers or events is enabled.
+    pub(super) fn has_optional_kinds(&self) -> bool {
+        let mut caches = self.graph.services.iter().flat_map(|service| &service.cache);
+        self.graph.has_controller()
+            || caches.any(|cache| cache.warm_keys > 0)
+            || self.all_edges().any(|edge| {
+                edge.pool.is_some()
+                    || edge.outlier_detection.is_some()
+                    || edge.connect_timeout.is_some()
+                    || edge.network_time.is_some()
+            })
+    }
+
     /// The outgoing edges of a service, or of a client.
     pub(super) fn edges(&self, service: Option<usize>) -> &[Edge] {
         service.map_or(std::slice::from_ref(&self.client), |at| &self.graph.handlers[at].edges)
