@@ -76,6 +76,7 @@ fn settings_without_effect_get_a_warning() {
         #least_request = {};@a.store = 'plain' => `least_request` has no effect
         #least_request.count_pending_requests = true => without `connect_timeout`
         #circuit_breaker.slow_call_rate_threshold = 50 => before they count as slow
+        @a.autoscaler = { max_replicas = 9, target_cpu_utilization_percentage = 95 } => never adds
         @a.deployment.max_surge = 2 => needs `rollouts`
         @a.deployment.pre_stop_sleep_seconds = 2 => without `rollouts`",
     ) {

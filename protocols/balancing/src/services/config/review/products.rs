@@ -150,6 +150,12 @@ impl Review<'_> {
         if !(0.0..=1.0).contains(&config.tolerance) {
             self.reject("autoscaler.tolerance", "`tolerance` is out of range", "use 0 to 1");
         }
+        let is_unreachable = |target: u32| f64::from(target) * (1.0 + config.tolerance) >= 100.0;
+        if config.targets().into_iter().flatten().all(is_unreachable) {
+            let message = "the autoscaler never adds a pod: a utilization of 100 % is within the \
+                           `tolerance` of its target, or below it";
+            self.warn("autoscaler", message, "lower the target or the `tolerance`");
+        }
         let Some(behavior) = &config.behavior else { return };
         for (key, rules) in [
             ("autoscaler.behavior.scale_up.policies", &behavior.scale_up),
