@@ -18,6 +18,9 @@ use crate::warnings::Warnings;
 const GOOD: f64 = 0.05;
 /// The error of the median above which the user is warned.
 const POOR: f64 = 0.1;
+/// The factor by which p99 may differ without a warning, and the traces needed to compare it.
+const POOR_TAIL: f64 = 1.5;
+const TAIL_TRACES: usize = 500;
 
 /// The protocol's limit.
 const MAX_OPERATIONS: usize = 5000;
@@ -81,7 +84,16 @@ pub(crate) fn best(source: &Source<'_>, catalog: &[Entry]) -> Result<Fit, Failur
     if best.error > POOR {
         best.warnings.push(poor_fit(&source.latencies, &best));
     }
+    best.warnings.extend(poor_tail(&source.latencies, best.simulated.p99));
     Ok(best)
+}
+
+fn poor_tail(latencies: &[u64], simulated_p99: u64) -> Option<String> {
+    let ratio = simulated_p99 as f64 / quantile(latencies, 0.99).max(1) as f64;
+    let is_poor = latencies.len() >= TAIL_TRACES && !(1.0 / POOR_TAIL..=POOR_TAIL).contains(&ratio);
+    is_poor.then(|| {
+        format!("the simulated p99 is {ratio:.2} times the observed one: do not rely on the tail")
+    })
 }
 
 fn poor_fit(latencies: &[u64], fit: &Fit) -> String {
@@ -92,4 +104,18 @@ fn poor_fit(latencies: &[u64], fit: &Fit) -> String {
         false => "check the scenario's calls and times against a typical trace",
     };
     format!("the simulated median is {:.0} % from the observed one: {cause}", 100.0 * fit.error)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_wrong_tail_is_reported_if_there_are_enough_traces() {
+        let latencies = Vec::from_iter(1..=1_000);
+        assert_eq!(poor_tail(&latencies, 1_100), None);
+        assert!(poor_tail(&latencies, 495).unwrap().contains("0.50 times"));
+        assert!(poor_tail(&latencies, 2_000).is_some());
+        assert_eq!(poor_tail(&latencies[..100], 2_000), None);
+    }
 }

@@ -45,7 +45,7 @@ impl Names {
         let is_control = |c: char| {
             c.is_control() || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
         };
-        let text: Rc<str> = shorten(text.replace(is_control, " ").trim(), MAX_LENGTH).into();
+        let text: Rc<str> = abbreviate(text.replace(is_control, " ").trim()).into();
         *self.indexes.entry(text.clone()).or_insert_with(|| {
             self.texts.push(text);
             Name(self.texts.len() as u32 - 1)
@@ -55,6 +55,14 @@ impl Names {
     pub(crate) fn text(&self, name: Name) -> &str {
         &self.texts[name.0 as usize]
     }
+}
+
+/// Shortens a long name. A checksum keeps it distinct from others that begin alike.
+fn abbreviate(text: &str) -> String {
+    if text.chars().count() <= MAX_LENGTH {
+        return text.to_owned();
+    }
+    format!("{} {:08x}", shorten(text, MAX_LENGTH - 9), crc32fast::hash(text.as_bytes()))
 }
 
 pub(crate) fn toml_string(text: &str) -> String {
@@ -119,4 +127,17 @@ fn is_reserved(name: &str, catalog: &[Entry]) -> bool {
     let key = toml_key(name);
     let text = format!("protocol = \"services\"\nduration = \"1s\"\n[services.graph.{key}]\n");
     load_text(text.as_bytes(), &Request::of("name"), catalog).is_err()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_names_that_differ_at_the_end_stay_distinct() {
+        let mut names = Names::new();
+        let [a, b, again] = ["a", "b", "a"].map(|end| names.add(&("é".repeat(100) + end)));
+        assert!(a != b && a == again);
+        assert!(names.text(a).chars().count() <= MAX_LENGTH);
+    }
 }
