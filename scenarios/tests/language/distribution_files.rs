@@ -204,6 +204,7 @@ fn errors_name_their_cause() {
         ("a,ms\nx,2\n", "where = { a = 'y' }", "no row"),
         ("a,ms\nx,2\n", "where = { b = 'y' }", "the columns are `a` and `ms`"),
         (PYTHON, "", "has 2 histograms"),
+        (PYTHON, "metric = 'http_response_size_bytes', unit = 'ms'", "measures bytes, not time"),
         (PYTHON, "metric = 'http_request_duration_second'", "did you mean"),
         (PYTHON, &format!("{REQUESTS}, where.status = 500"), "values of `status`: `200`"),
         (OPENMETRICS, "max = '50ms'", "below the last finite bound"),

@@ -143,6 +143,11 @@ fn varying(series: &[Series]) -> String {
 
 /// Returns the nanoseconds per unit, which `# UNIT`, the metric's name or `unit` gives.
 fn unit(file: File<'_>, metric: &str, site: &Site, options: &Options<'_>) -> Result<f64, Finding> {
+    let other = ["bytes", "ratio", "percent"].into_iter().find(|unit| metric.ends_with(unit));
+    if let Some(other) = other {
+        return Err(Finding::error(site.clone(), format!("`{metric}` measures {other}, not time"))
+            .help("select a histogram of durations with `metric`"));
+    }
     let declared = file.lines().find_map(|(line, site)| {
         let (_, unit) = exposition::metadata(line, "UNIT").filter(|(name, _)| *name == metric)?;
         Some((unit_in(unit), site))
