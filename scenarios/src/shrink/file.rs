@@ -54,7 +54,7 @@ pub(super) fn write(
         page += "#\n";
         explanation.iter().for_each(|sentence| page += &comment(sentence));
     }
-    let title = format!("{}: {property} is violated", search.entry.name);
+    let title = format!("{}: a counterexample to {property}", search.entry.name);
     let candidate = search.best.candidate.with(&["title"], json!(title));
     page + &search.text(&candidate)
 }
