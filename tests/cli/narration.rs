@@ -75,6 +75,7 @@ fn invalid_steps_and_requests_are_rejected() {
         (tied("at = \"1ms\"\nafter = \"1ms\""), "only with `state`"),
         (tied("ask = \"?\""), "incomplete question"),
         (tied("ask = \"?\"\nchoices = [\"a\", \"b\"]\nanswer = \"c\""), "unknown answer"),
+        (step("event = { kind = \"send\", has = \"\" }"), "`has` is empty"),
         (tied("messages = \"Vote\""), "unknown message"),
         (format!("{RAFT}stage.views = [\"log\"]"), "unknown view"),
         (format!("{RAFT}step = \"1ms\""), "[processor]"),

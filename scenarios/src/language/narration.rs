@@ -26,7 +26,10 @@ pub(crate) struct StepTable {
     /// `">= 10"`, `"<= 10"` or `"has PHRASE"`. The field `process` is `up`, `down` or `paused`.
     /// `state.workload` has `calls`, `sent`, `ok`, `failed`, `p50_ms` and `p99_ms` over the last
     /// second.
-    #[schemars(with = "Option<BTreeMap<String, BTreeMap<String, String>>>")]
+    #[schemars(extend("additionalProperties" = {
+        "type": "object",
+        "additionalProperties": { "type": ["string", "number", "boolean"] },
+    }))]
     pub(crate) state: Option<BTreeMap<String, BTreeMap<String, Value>>>,
     /// The exact time at which `state` must hold. Not with `event`, `after` or `before`.
     pub(crate) at: Option<Span>,

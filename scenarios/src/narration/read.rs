@@ -201,6 +201,9 @@ impl Reader<'_, '_> {
         if kind == RowKind::Violation && (table.node.is_some() || table.peer.is_some()) {
             self.error(path, "a violation has no `node` or `peer`", "name them in `has`");
         }
+        if table.has.as_ref().is_some_and(|words| words.trim().is_empty()) {
+            self.error(&path.key("has"), "`has` is empty", "give words of the row, or remove it");
+        }
         Some(Event {
             kind,
             node: table.node,
