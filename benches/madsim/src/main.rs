@@ -7,8 +7,9 @@ use std::time::Duration;
 use madsim::net::Endpoint;
 use madsim::runtime::Runtime;
 
-const CLIENTS: u8 = 10;
-const REQUESTS_PER_CLIENT: u64 = 100_000;
+/// madsim takes 2 ms to receive and send, so more clients would overload the server.
+const CLIENTS: u8 = 3;
+const REQUESTS_PER_CLIENT: u64 = 333_333;
 const TIMEOUT: Duration = Duration::from_millis(100);
 const TAG: u64 = 1;
 
