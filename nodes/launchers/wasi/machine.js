@@ -10,7 +10,7 @@ const MAX_SPIN_NS = 5e9;
 const MAX_YIELDS = 100_000;
 
 /** @typedef {{now: number, wall: bigint, seed?: bigint, input?: string}} Step */
-/** @typedef {{print(line: string): void, flush(): void, endStep(wake: number): Step}} Link */
+/** @typedef {{output: import("./output.js").Output, endStep(wake: number): Step}} Link */
 
 /** Thrown through the module's stack to end the node. */
 class Stop {
@@ -121,12 +121,10 @@ class Machine {
     if (state.partial.length > state.limit) text = `\n${text}`;
     let start = 0;
     for (let end; (end = text.indexOf("\n", start)) >= 0; start = end + 1) {
-      this.link.print(`${stream} ${state.partial}${text.slice(start, end)}`);
+      this.link.output.print(`${stream} ${state.partial}${text.slice(start, end)}`);
       state.partial = "";
     }
     state.partial += text.slice(start);
-    // The log must reach the simulator even if the step never ends.
-    if (stream === "stderr" && start > 0) this.link.flush();
   }
 }
 

@@ -9,17 +9,19 @@
 //   out  idle WAKE | exit TEXT | spin TEXT
 "use strict";
 
-const { readSync, writeSync } = require("fs");
+const { readSync } = require("fs");
 const { Worker } = require("worker_threads");
 const { run } = require("./calls.js");
 const { Machine, Stop } = require("./machine.js");
 const { compile } = require("./module.js");
+const { Output } = require("./output.js");
 
 const SLOTS = 256;
 const SLOT = { unused: 0, waiting: 1, running: 2 };
 const MAX_STEP_BYTES = 32 << 20;
 const [NEWLINE, SPACE, ZERO] = Buffer.from("\n 0");
 const NODES_PER_COLLECTION = 4;
+const FLUSH_INTERVAL_MS = 50;
 const STEP_HEAD = /^\d+ (\d+) (\d+) (\S+) /;
 const REPLACED = Symbol("the slot has a new node");
 
@@ -28,6 +30,7 @@ const REPLACED = Symbol("the slot has a new node");
  * @property {WebAssembly.Module} compiled
  * @property {Int32Array} slots The state of each slot's thread.
  * @property {Uint8Array} line The current step.
+ * @property {SharedArrayBuffer} output
  * @property {Record<string, string>} sources
  */
 
@@ -37,11 +40,6 @@ function readSome(buffer, at, size) {
   // The simulator has ended. In a worker, `process.exit` would end only the thread.
   if (count === 0) process.kill(process.pid, "SIGKILL");
   return count;
-}
-
-/** @param {string} text Bytes, as Latin-1. */
-function writeAll(text) {
-  while (text) text = text.slice(writeSync(1, text, null, "latin1"));
 }
 
 /** @param {Shared} shared @param {number} slot */
@@ -59,18 +57,7 @@ class Link {
     this.shared = shared;
     this.slot = slot;
     this.line = Buffer.from(shared.line.buffer);
-    this.output = "";
-  }
-
-  /** @param {string} line Bytes, as Latin-1. */
-  print(line) {
-    this.output += `${line}\n`;
-    if (this.output.length > 1 << 16) this.flush();
-  }
-
-  flush() {
-    writeAll(this.output);
-    this.output = "";
+    this.output = new Output(shared.output);
   }
 
   /** Returns when the shared line holds the next step of this slot. */
@@ -101,8 +88,8 @@ class Link {
 
   /** @param {number} wake */
   endStep(wake) {
-    this.print(`idle ${wake < 2 ** 63 ? BigInt(wake) : "-"}`);
-    this.flush();
+    this.output.print(`idle ${wake < 2 ** 63 ? BigInt(wake) : "-"}`);
+    this.output.flush();
     this.awaitTurn();
     const step = this.step();
     if (step.seed !== undefined) throw REPLACED;
@@ -119,8 +106,8 @@ function report(error, machine) {
   }
   machine.write("stderr", "\n");
   const cause = error instanceof Error ? error.message.replace(/\s+/g, " ") : "an uncaught exception";
-  machine.link.print(error instanceof Stop ? `${error.kind} ${error.text}` : `exit trapped: ${cause}`);
-  machine.link.flush();
+  machine.link.output.print(error instanceof Stop ? `${error.kind} ${error.text}` : `exit trapped: ${cause}`);
+  machine.link.output.flush();
 }
 
 /** Runs one node after another. @param {Shared} shared @param {number} slot */
@@ -143,16 +130,21 @@ function serve(shared, slot) {
 
 /** @param {Record<string, string>} sources @param {Buffer<ArrayBuffer>} bytes */
 function start(sources, bytes) {
+  const output = new Output();
   let compiled;
   try {
     compiled = compile(bytes);
   } catch (error) {
     const text = error instanceof Error ? error.message : String(error);
-    return writeAll(`invalid ${text.replace("WebAssembly.Module():", "it is not valid WebAssembly:")}\n`);
+    output.print(`invalid ${text.replace("WebAssembly.Module():", "it is not valid WebAssembly:")}`);
+    return output.flush();
   }
-  writeAll("ready\n");
+  output.print("ready");
+  output.flush();
+  setInterval(() => output.flush(), FLUSH_INTERVAL_MS).unref();
   const slots = new Int32Array(new SharedArrayBuffer(4 * SLOTS));
-  spawn({ compiled, slots, line: new Uint8Array(new SharedArrayBuffer(MAX_STEP_BYTES)), sources }, 0);
+  const line = new Uint8Array(new SharedArrayBuffer(MAX_STEP_BYTES));
+  spawn({ compiled, slots, line, output: output.memory, sources }, 0);
 }
 
 module.exports = { serve, start };

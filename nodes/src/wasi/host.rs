@@ -24,8 +24,8 @@ macro_rules! sources {
     };
 }
 /// The launcher's files. The first one loads the others.
-const SOURCES: [(&str, &str); 6] =
-    sources!["boot.js", "calls.js", "files.js", "machine.js", "main.js", "module.js"];
+const SOURCES: [(&str, &str); 7] =
+    sources!["boot.js", "calls.js", "files.js", "machine.js", "main.js", "module.js", "output.js"];
 
 /// A valid module, with the processes that have compiled it and are not in use.
 pub(crate) struct Module {
