@@ -9,6 +9,7 @@ import { buildSync } from "esbuild";
 
 import { writeLabs } from "./lab-site";
 import { instantiate } from "./src/engine";
+import { strip } from "./strip";
 
 const WASM = "wasm32-unknown-unknown";
 const PLAYGROUND = "rehearsal-playground";
@@ -29,7 +30,7 @@ function buildModule(crate: string, number?: number): Buffer {
     env: { ...process.env, PLAYGROUND_MODULE: number?.toString() },
     stdio: "inherit",
   });
-  return readFileSync(join(target, WASM, "playground", `${crate}.wasm`));
+  return strip(readFileSync(join(target, WASM, "playground", `${crate}.wasm`)));
 }
 
 /** The licences of the npm packages that contain these files. */

@@ -112,9 +112,9 @@ for (const name of ["chromium", "firefox"] as const) {
       assert.equal(await state(page), "moving");
       await page.waitForSelector(".theatre[data-state=still]");
       assert.ok((await timer()) < full / 2, "the timer has run down");
-      await page.keyboard.press("Space");
+      await page.keyboard.press(" ");
       assert.equal(await page.$eval("[data-act=play]", (button) => button.textContent), "Pause");
-      await page.keyboard.press("Space");
+      await page.keyboard.press(" ");
       assert.equal(await page.$eval("[data-act=play]", (button) => button.textContent), "Play");
       for (const [key, verdict] of [["1", /^✗ The answer is “Nobody”/], ["3", /^✓ Correct/]] as const) {
         await page.keyboard.press("ArrowRight");
