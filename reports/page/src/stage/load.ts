@@ -58,7 +58,7 @@ export function load(run: StagedRun, { now }: Moment, width: number, height: num
   const hasRetries = all.some(({ calls, sent }) => sent > calls * 1.05);
   const font = Math.max(8, Math.min(19, width / (hasRetries ? 32 : 25), height / 15));
   const past = [...all.filter(({ time }) => time < now), current];
-  const [left, right, each] = [measure("1 000 ms", font * 0.8) + 8, width - font * 1.4, (height - font * 1.3) / CHARTS.length];
+  const [left, right, each] = [measure("1 000 ms", font * 0.9) + 8, width - font * 1.4, (height - font * 1.3) / CHARTS.length];
   const x = (time: number): number => left + ((right - left) * time) / Math.max(1, trace.end);
   const charts = CHARTS.map(({ series: possible, format }, index) => {
     const series = possible.filter(({ key }) => key !== "sent" || hasRetries);
@@ -77,10 +77,10 @@ export function load(run: StagedRun, { now }: Moment, width: number, height: num
       const label = line("bold", { x: position * width, y: index * each + font * 0.8 }, text, font, ["start", "middle", "end"][2 * position]);
       return `<g class="series ${key}"><path d="${steps.join("")}"/>${label}</g>`;
     });
-    const scale = [0, limit].map((value) => `<path class="wire" d="M${px(left)} ${px(y(value))}H${px(right)}"/>${line("soft", { x: left - 6, y: y(value) }, value ? format(value) : "0", font * 0.8, "end")}`);
+    const scale = [0, limit].map((value) => `<path class="wire" d="M${px(left)} ${px(y(value))}H${px(right)}"/>${line("soft", { x: left - 6, y: y(value) }, value ? format(value) : "0", font * 0.9, "end")}`);
     return faults.join("") + scale.join("") + curves.join("");
   });
   const step = roundStep(trace.end, 4);
-  const ticks = Array.from({ length: Math.floor(trace.end / step) + 1 }, (_, index) => line("soft", { x: x(index * step), y: height - font * 0.7 }, span(index * step), font * 0.8));
+  const ticks = Array.from({ length: Math.floor(trace.end / step) + 1 }, (_, index) => line("soft", { x: x(index * step), y: height - font * 0.7 }, span(index * step), font * 0.9));
   return charts.join("") + ticks.join("");
 }

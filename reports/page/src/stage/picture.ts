@@ -31,7 +31,7 @@ const GAP = 18;
 /** The height of the line that names the active faults. */
 const FAULTS_HEIGHT = 24;
 /** The share of the width that a view takes beside the first one. */
-const SHARES: Record<string, number> = { logs: 0.33, ring: 0.4, queues: 0.36, load: 0.38, job: 0.55, cluster: 0.5 };
+const SHARES: Record<string, number> = { logs: 0.33, ring: 0.4, queues: 0.36, load: 0.48, job: 0.55, cluster: 0.5 };
 /** A run with this many operations has enough for rates and percentiles. */
 const BUSY = 200;
 
