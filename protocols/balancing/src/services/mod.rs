@@ -155,6 +155,8 @@ impl Protocol for Services {
         ("queue_max", "longest queue"),
         ("cache_hits", "cache hits"),
         ("stale_reads", "stale reads"),
+        ("breaker_opens", "breaker openings"),
+        ("breaker_rejections", "calls rejected by breakers"),
         ("slow_calls", "slow calls"),
         ("pool_timeouts", "pool timeouts"),
         ("pool_waiting_max", "longest pool queue"),

@@ -76,7 +76,7 @@ impl Caller {
         self.branches.get_mut(id).expect("the branch exists").outstanding += 1;
         // The breaker wraps the whole attempt, so it has admitted it before the wait.
         self.upstreams[edge].breaker.acquire();
-        let own_limit = Some(config.connection_timeout).filter(|limit| *limit > Span::ZERO);
+        let own_limit = Some(config.timeout()).filter(|limit| *limit > Span::ZERO);
         let limit = own_limit.into_iter().chain(deadline.map(|end| end.since(now))).min();
         if let Some(timeout) = limit {
             fx.emit(Event::Sent { edge, at: now, timeout, deadline });
@@ -115,9 +115,8 @@ impl Caller {
         let waiter = self.pools.get_mut(&callee).and_then(|pool| pool.cancel(id));
         let Some(Waiter { branch, edge, since }) = waiter else { return };
         let (config, waited) = (self.config(edge, fx), fx.now().since(since));
-        let is_pool_timeout = config.pool.is_some_and(|pool| {
-            Span::ZERO < pool.connection_timeout && pool.connection_timeout <= waited
-        });
+        let is_pool_timeout =
+            config.pool.is_some_and(|pool| Span::ZERO < pool.timeout() && pool.timeout() <= waited);
         fx.count(if is_pool_timeout { "pool_timeouts" } else { "deadline_exceeded" }, 1);
         fx.series_add(&self.upstreams[edge].label, "edge_rejections", 1);
         self.upstreams[edge].record(config, true, waited, fx);

@@ -160,7 +160,7 @@ impl Edge {
 
     /// How long calls can stay pending, or fail locally, after the callee has recovered.
     pub(super) fn longest_wait(&self) -> Span {
-        let pool = self.pool.map_or(0, |pool| pool.connection_timeout.0);
+        let pool = self.pool.map_or(0, |pool| pool.timeout().0);
         let attempt = self.timeout.0.saturating_add(self.backoff.cap().0).saturating_add(pool);
         let attempts = 1 + u64::from(self.retries) + u64::from(self.hedge_after.is_some());
         let call = attempt.saturating_mul(attempts).min(self.deadline.map_or(u64::MAX, |d| d.0));
@@ -180,13 +180,20 @@ pub(crate) struct ConnectionPool {
     /// Connections per calling node. Default 10.
     #[schemars(range(min = 1, max = 1_000_000))]
     pub(crate) maximum_pool_size: u32,
-    /// Longest wait for a connection: at least 250ms, or 0s for no limit. Default 30s.
-    pub(crate) connection_timeout: Span,
+    /// Longest wait for a connection: at least 250ms, or 0 for no limit. Default 30s.
+    #[schemars(extend("x-unit" = "ms"))]
+    pub(crate) connection_timeout: u64,
+}
+
+impl ConnectionPool {
+    pub(crate) fn timeout(self) -> Span {
+        Span(self.connection_timeout.saturating_mul(1_000_000))
+    }
 }
 
 impl Default for ConnectionPool {
     fn default() -> ConnectionPool {
-        ConnectionPool { maximum_pool_size: 10, connection_timeout: Span::secs(30) }
+        ConnectionPool { maximum_pool_size: 10, connection_timeout: 30_000 }
     }
 }
 

@@ -30,6 +30,7 @@ const INVALID: &str = "CALL(repeat = 0) => a count above 0
     @a = { operations = [{}], service_time = '2ms' } => cannot be combined
     #pool.maximum_pool_size = 0 => greater than zero
     #pool.connection_timeout = '249ms' => below 250ms
+    #pool.connection_timeout = 249 => below 250ms
     #pool.minimum_idle = 2 => is not modelled
     CALL(pool = {} }, { to = 'b', pool.maximum_pool_size = 2) => share one pool
     #least_request.choice_count = 1 => at least 2
@@ -77,6 +78,7 @@ fn settings_without_effect_get_a_warning() {
         #least_request.count_pending_requests = true => without `connect_timeout`
         #circuit_breaker.slow_call_rate_threshold = 50 => before they count as slow
         @a.autoscaler = { max_replicas = 9, target_cpu_utilization_percentage = 95 } => never adds
+        @a.autoscaler.max_replicas = 9;@a.concurrency = 1000000 => stays near zero
         @a.deployment.max_surge = 2 => needs `rollouts`
         @a.deployment.pre_stop_sleep_seconds = 2 => without `rollouts`",
     ) {

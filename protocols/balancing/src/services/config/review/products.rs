@@ -8,11 +8,14 @@ use crate::services::config::{Autoscaler, CONTROLLER, Deployment, Edge, Service}
 /// The maximum number of warm cache entries in one service.
 const MAX_WARM_ENTRIES: u64 = 5_000_000;
 
+/// An imported service has more, as a placeholder.
+const MAX_PLAUSIBLE_WORKERS: u32 = 100_000;
+
 impl Review<'_> {
     pub(super) fn pool(&mut self, edge: &Edge) {
         let Some(pool) = edge.pool else { return };
         self.positive("pool.maximum_pool_size", Some(pool.maximum_pool_size));
-        if Span::ZERO < pool.connection_timeout && pool.connection_timeout < Span::millis(250) {
+        if (1..250).contains(&pool.connection_timeout) {
             let message = "HikariCP rejects a `connection_timeout` below 250ms";
             let help = "use 250ms or more, or 0s to wait without a limit";
             self.reject("pool.connection_timeout", message, help);
@@ -91,6 +94,12 @@ impl Review<'_> {
         }
         if let Some(autoscaler) = &service.autoscaler {
             self.autoscaler(autoscaler, service.replicas);
+            let [cpu, _] = autoscaler.targets();
+            let cores = service.cores.unwrap_or(service.concurrency);
+            if (if cpu.is_some() { cores } else { service.concurrency }) > MAX_PLAUSIBLE_WORKERS {
+                let message = "utilization stays near zero with so many cores or workers per pod";
+                self.warn("autoscaler", message, "set `cores` and `concurrency` to those of a pod");
+            }
         }
     }
 
