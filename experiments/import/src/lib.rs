@@ -81,8 +81,10 @@ pub fn import(
     progress(Progress::Modelling);
     let span_count = spans.len() as u64;
     let traces = requests::extract(&tree::link(spans, &mut warnings)?, &mut names, &mut warnings)?;
-    let starts = traces.roots().iter().map(|root| root.start).collect();
-    warnings.add(Warning::Gap, usize::from(warnings::has_dominant_gap(starts)));
+    let starts: Vec<u64> = traces.roots().iter().map(|root| root.start).collect();
+    let early = starts.iter().filter(|start| warnings::suggests_wrong_unit(**start));
+    warnings.add(Warning::Epoch, early.count());
+    warnings.add(Warning::Gap, warnings::dominant_gaps(starts));
     let services = names::identifiers(&traces, &names, catalog)?;
     let source = scenario::Source::new(&traces, &names, &services);
     let fit = fit::best(&source, catalog)?;

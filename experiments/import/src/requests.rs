@@ -91,7 +91,7 @@ pub(crate) fn extract(
         if let Some(index) = request.span.map(|index| index as usize) {
             let handler = &forest.spans[index];
             let mut walk = Walk { forest, handler, names, warnings, calls: Vec::new() };
-            walk.visit(index);
+            walk.visit(index, Name::NONE);
             if walk.calls.len() > MAX_CALLS {
                 let (trace, limit) = (handler.trace, grouped(MAX_CALLS as u64));
                 let what =
@@ -118,16 +118,20 @@ struct Walk<'a> {
 }
 
 impl Walk<'_> {
-    fn visit(&mut self, index: usize) {
+    /// `outer_peer` is the callee that an enclosing client span names, as an SDK's does around HTTP.
+    fn visit(&mut self, index: usize, outer_peer: Name) {
         let (forest, before) = (self.forest, self.calls.len());
         let span = &forest.spans[index];
+        let names_peer =
+            span.kind == Kind::Client && ![Name::NONE, span.service].contains(&span.peer);
+        let peer = if names_peer { span.peer } else { outer_peer };
         let callees = forest.children(index).filter(|at| self.is_call(span, &forest.spans[*at]));
         let has_one_callee = callees.count() == 1;
         let is_wrapper = !std::ptr::eq(span, self.handler) && forest.children(index).count() == 1;
         for at in forest.children(index) {
             let child = &forest.spans[at];
             if !self.is_call(span, child) {
-                self.visit(at);
+                self.visit(at, peer);
                 continue;
             }
             let mut call = Request::of(child, at);
@@ -143,10 +147,9 @@ impl Walk<'_> {
             self.calls.push(call);
         }
         // Old instrumentation reports a database call as a client span of the database itself.
-        let is_own =
-            std::ptr::eq(span, self.handler) && [Name::NONE, span.service].contains(&span.peer);
+        let is_own = std::ptr::eq(span, self.handler) && !names_peer;
         if span.kind == Kind::Client && self.calls.len() == before && !is_own {
-            self.call_uninstrumented(span, index);
+            self.call_uninstrumented(span, index, peer);
         }
     }
 
@@ -173,10 +176,10 @@ impl Walk<'_> {
         call.has_client_span = true;
     }
 
-    fn call_uninstrumented(&mut self, client: &Span, index: usize) {
+    fn call_uninstrumented(&mut self, client: &Span, index: usize, mut service: Name) {
         self.warnings.add(Warning::NoServerSpan, 1);
-        let mut service = client.peer;
-        if [Name::NONE, client.service].contains(&service) {
+        if service == Name::NONE {
+            self.warnings.add(Warning::NoCallee, 1);
             service = self.names.add(&format!("{}-external", self.names.text(client.service)));
         }
         let call = Request::of(client, index);
@@ -206,6 +209,12 @@ impl Walk<'_> {
         }
         self.warnings.add(Warning::Async, self.calls.iter().filter(|call| call.is_async).count());
         self.calls.compact_sort_by_key(|call| (call.start, call.elapsed));
+        let retries = self.calls.windows(2).filter(|pair| {
+            let (first, next) = (&pair[0], &pair[1]);
+            let is_alike = (first.service, first.operation) == (next.service, next.operation);
+            first.failed && !first.is_async && is_alike && next.start >= first.end()
+        });
+        self.warnings.add(Warning::Retried, retries.count());
         self.calls
     }
 

@@ -247,3 +247,31 @@ fn operation_names_with_ids_are_pooled() {
     });
     assert!(!check(&traces, &["name = \"(other)\"\nweight = 30"]).scenario.contains("/user/"));
 }
+
+#[test]
+fn a_nested_client_span_keeps_the_callee_of_the_outer_one() {
+    let traces = Traces::new(10, |t, root, start| {
+        let end = t.query(root, start, 3000);
+        t.add(t.spans.len() - 1, "client", start, end);
+        t.add(root, "client", end, end + 1000);
+        end + 1000
+    });
+    check(
+        &traces,
+        &["{ to = \"postgresql\" }", "{ to = \"web-external\" }", "10 calls to an unnamed"],
+    );
+}
+
+#[test]
+fn retries_and_late_errors_get_a_warning() {
+    let traces = Traces::new(40, |t, root, start| {
+        let (number, end) = (t.spans[root].trace, t.call(root, "db", start, 1000));
+        t.spans[root].failed = number % 10 == 1;
+        if number % 8 != 0 {
+            return end;
+        }
+        t.fail_last_call();
+        t.call(root, "db", end, 1000)
+    });
+    check(&traces, &["5 failed calls made again", "4 requests with an error after"]);
+}

@@ -40,6 +40,8 @@ pub(super) fn split(
             true => errors.push(*at),
         }
     }
+    let late = errors.iter().filter(|at| !request(at).calls().is_empty());
+    warnings.add(Warning::LateError, late.count());
     let mut variants = Vec::new();
     for (requests, members) in combinations(grouped, &complete, &aborted) {
         let mut variant = Variant { requests, ..schedule::summarize(grouped, &members, warnings) };
