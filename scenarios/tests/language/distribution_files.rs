@@ -173,6 +173,12 @@ fn the_tail_ends_at_the_last_bound_or_at_max() {
 }
 
 #[test]
+fn an_ascending_table_gets_a_warning() {
+    assert!(remarks("p,latency_ms\n50,10\n90,40\n99,200\n99.9,900\n", "").contains("ascend like"));
+    assert!(!remarks("id,latency_ms\n1,40\n2,10\n3,200\n4,900\n", "").contains("warning"));
+}
+
+#[test]
 fn errors_name_their_cause() {
     let (buckets, table) = (HISTOGRAMS[0], HISTOGRAMS[4]);
     let cases: &[(&str, &str, &str)] = &[
@@ -182,7 +188,7 @@ fn errors_name_their_cause() {
         ("latency_us_east\n5\n", "", "is ambiguous"),
         (JAVA, "", "is ambiguous"),
         (&buckets.replace("_ms", ""), "", "is ambiguous"),
-        (PYTHON, "metric = 'http_response_size_bytes'", "is ambiguous"),
+        (PYTHON, "metric = 'http_response_size_bytes'", "measures bytes"),
         ("latency_ms\n5\n", "unit = 's'", "`unit` differs"),
         (table, "unit = 'us'", "`unit` differs"),
         ("5\n", "unit = 'kg'", "invalid value for `unit`"),

@@ -52,11 +52,8 @@ pub(super) fn read(file: File<'_>, options: &Options<'_>) -> Result<Measured, Fi
     // Some tools print percentiles from 0 to 100.
     if end != 1.0 && end != 100.0 {
         let (_, site) = &table.rows[rows.len() - 1];
-        return Err(Finding::error(
-            site.clone(),
-            "the table ends before its maximum, at percentile 1",
-        )
-        .help("check that the file is complete"));
+        return Err(Finding::error(site.clone(), "the table ends before its maximum")
+            .help("check that the file is complete"));
     }
     let stated = table.layout.unit.or_else(|| table.wrk2_unit(longest));
     let unit =

@@ -15,6 +15,8 @@ use crate::{diagnose, suggest};
 /// A column with one of these names suggests that each row summarizes many samples.
 const AGGREGATE_NAMES: &str = "count counts frequency weight percentile percentiles percent percentage \
                                quantile cdf le bucket bin";
+const PERCENTILES_HELP: &str =
+    "write percentiles in the scenario, like { empirical = [[0.5, \"1ms\"], [1.0, \"9ms\"]] }";
 
 pub(super) fn read(
     file: File<'_>,
@@ -59,6 +61,7 @@ pub(super) fn read(
         samples.push(nanos.unwrap_or(u64::MAX));
     }
     findings.extend(options.unused_unit().filter(|_| !has_plain_numbers));
+    findings.extend(suspect_summary(&header, &samples));
     let description = format!("{} of column `{name}`", counted(samples.len(), "sample"));
     Ok(Measured { distribution: quantiles::of_samples(samples), description, mean: None })
 }
@@ -115,15 +118,22 @@ fn reject_aggregates(
     let Some(name) = names.find(is_aggregate) else { return Ok(()) };
     let message =
         format!("the column `{name}` suggests a summary, but each row must be one sample");
-    let help =
-        "write percentiles in the scenario, like { empirical = [[0.5, \"1ms\"], [1.0, \"9ms\"]] }";
     if options.column.is_none() {
         return Err(Finding::error(header.row.site.clone(), message)
-            .help(help)
+            .help(PERCENTILES_HELP)
             .help("set `column` if the rows are samples"));
     }
-    findings.push(Finding::warning(header.row.site.clone(), message).help(help));
+    findings.push(Finding::warning(header.row.site.clone(), message).help(PERCENTILES_HELP));
     Ok(())
+}
+
+/// Warns about a short, ascending column beside another one, such as percentiles or bucket bounds.
+fn suspect_summary(header: &Header, samples: &[u64]) -> Option<Finding> {
+    let is_short = (4..=50).contains(&samples.len());
+    (is_short && header.row.filled() > 1 && samples.is_sorted_by(|a, b| a < b)).then(|| {
+        let message = "the durations ascend like percentiles or buckets, but are read as samples";
+        Finding::warning(header.row.site.clone(), message).help(PERCENTILES_HELP)
+    })
 }
 
 /// Rejects a file such as `id latency_ms`, whose row `1 250` would be read as 1250.
