@@ -116,6 +116,19 @@ fn final_polls_reach_every_key_that_was_replaced() {
 }
 
 #[test]
+fn a_challenge_fails_without_storage_although_keys_are_replaced() {
+    let dir = TestDir::new();
+    for (solution, line, message) in [
+        ("kafka.forgets-commits", "run glomers/5a --set duration=3s", "committed offset"),
+        ("txn-rw-register.forgets", "run glomers/6a --set workload.rate=50/s", "no transaction"),
+        ("txn-rw-register.forgets", "run glomers/6c --set workload.rate=50/s", "no transaction"),
+    ] {
+        let out = run(&dir, solution, &format!("{line} --no-trace")).exits(1).out;
+        assert!(out.contains(message), "{out}");
+    }
+}
+
+#[test]
 fn a_challenge_fails_if_updates_stop_being_acknowledged() {
     let dir = TestDir::new();
     let line = "run glomers/4 --set workload.rate=10/s --no-trace";
@@ -148,6 +161,7 @@ fn random_partitions_take_every_shape_and_shrink() {
     let line = "shrink glomers/3c --set duration=4s --out small.toml --runs 100";
     let out = run(&dir, "broadcast.no-retry", line).exits(1).out;
     assert!(dir.read("small.toml").contains("servers = 2"), "{out}");
+    assert!(dir.read("small.toml").contains("zero_based_ids = true"), "{out}");
     run(&dir, "broadcast.no-retry", "run small.toml").exits(1);
     run(&dir, "broadcast.right", "run small.toml").exits(0);
 }

@@ -168,7 +168,11 @@ impl<'a> ShrinkSearch<'a> {
         let Ok(loaded) = load_candidate(text, self.name, self.catalog) else {
             return false;
         };
-        if warnings(&loaded) > self.warnings {
+        // A corrected program may depend on the names of its nodes.
+        let first_name = |plan: &Plan| self.entry.node_name(&plan.config, (0, 1, 1));
+        if warnings(&loaded) > self.warnings
+            || first_name(&loaded.plan) != first_name(&self.best.plan)
+        {
             return false;
         }
         if !self.has_budget() {
