@@ -38,7 +38,7 @@ pub(super) fn select(matches: &ArgMatches) -> Result<Option<Selection>, Failure>
     let help = if Path::new(path).exists() {
         "docs/guides/any-language.md lists the kinds of program"
     } else {
-        "--bin takes the path of one file; use a wrapper script to pass arguments"
+        "--bin takes the path of a file or a Go package; use a wrapper script to pass arguments"
     };
     let program = progress::while_building(path, || Program::new(path))
         .map_err(|error| Failure::new(console::escape_controls(&error), help))?;

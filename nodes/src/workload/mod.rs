@@ -142,7 +142,8 @@ fn consumer_request(
 ) -> Request {
     let keys = (key.saturating_sub(draw / 8 % MAX_POLLED_KEYS)..=key).map(|slot| pool.read(slot));
     match draw % 8 {
-        0 => Request::ListCommitted(keys.collect()),
+        // A key may be replaced before its commits are old enough to check, so list the first too.
+        0 => Request::ListCommitted(keys.chain((pool.read(key) != key).then_some(key)).collect()),
         1 | 2 => Request::Commit(keys.map(|key| (key, 0)).collect()),
         _ => Request::Poll(keys.map(|key| (key, 0)).collect()),
     }

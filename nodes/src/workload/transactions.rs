@@ -26,9 +26,11 @@ pub(super) fn check(calls: &Calls, servers: &[NodeId], session: &Session) -> Ver
     // that lasts almost the whole run.
     let Config { max_writes_per_key, random_partitions, .. } = session.config;
     let is_cut = random_partitions && session.nemesis.is_some();
-    let must_share = !session.has_other_faults && max_writes_per_key.is_none() && !is_cut;
+    let must_replicate = max_writes_per_key.is_none() && !is_cut;
     match isolation(calls, session) {
-        Verdict::Pass if must_share => unshared_writes(calls, servers).unwrap_or(Verdict::Pass),
+        Verdict::Pass if !session.has_other_faults => {
+            unshared_writes(calls, servers, must_replicate).unwrap_or(Verdict::Pass)
+        }
         verdict => verdict,
     }
 }
@@ -53,9 +55,9 @@ fn isolation(calls: &Calls, session: &Session) -> Verdict {
 
 /// Detects a program that never shares its writes, which weak isolation levels would allow. At
 /// least one read must return a write that went to another server or, if clients use only one
-/// server, a write of another transaction.
-fn unshared_writes(calls: &Calls, servers: &[NodeId]) -> Option<Verdict> {
-    let is_distributed = servers.iter().any(|server| *server != servers[0]);
+/// server or replication is not required, a write of another transaction.
+fn unshared_writes(calls: &Calls, servers: &[NodeId], must_replicate: bool) -> Option<Verdict> {
+    let is_distributed = must_replicate && servers.iter().any(|server| *server != servers[0]);
     let origin = |index: usize| if is_distributed { servers[index].index() } else { index };
     let (mut writers, mut last_writers) = (SortedMap::new(), SortedMap::new());
     for (index, call) in calls.iter().enumerate() {
