@@ -1,7 +1,8 @@
-// The worker that runs the simulation. The student's code runs only in the workers that it starts.
+// The worker that runs the simulation. The student's code runs only in the nodes' workers.
 
 import { instantiate } from "./engine";
 import type { Reply, Request, ToGrader } from "./messages";
+import { reportError } from "./node-worker";
 import { NodeProcess, Refusal, Workers } from "./process";
 
 /** The statuses of `await_stdout`; see `playground/lab/src/process.rs`. */
@@ -47,7 +48,8 @@ function explain(error: unknown): string {
   return `The grader stopped, probably because it ran out of memory (${String(error)}).`;
 }
 
-addEventListener("message", ({ ports: [page] }) => {
+addEventListener("message", ({ data: error, ports: [page] }) => {
+  if (!page) return reportError(error);
   const send = (reply: Reply): void => page.postMessage(reply, []);
   let module: Promise<WebAssembly.Module>;
   let workers: Workers;
@@ -55,9 +57,9 @@ addEventListener("message", ({ ports: [page] }) => {
     try {
       if ("runtime" in data) [module, workers] = [WebAssembly.compile(data.runtime.engine), new Workers(data.runtime)];
       else await serve(await module, workers, data.request, data.source, send);
-    } catch (error) {
+    } catch (cause) {
       // A panic has already sent its own message, and the page ignores this one.
-      send({ type: "failed", message: explain(error) });
+      send({ type: "failed", message: explain(cause) });
     }
   });
   page.start();

@@ -1,12 +1,22 @@
 // The standard streams of a node's worker.
 
-import type { FromNode } from "./messages";
+import type { FromNode, ToNode } from "./messages";
 
 const FLUSH_CHARACTERS = 1 << 16;
 /** This many writes to stderr in a step are sent at once, so that they are seen if the step hangs. */
 const PROMPT_WRITES = 50;
 
-const post = globalThis.postMessage.bind(globalThis) as (message: FromNode) => void;
+let grader: MessagePort;
+const post = (message: FromNode): void => grader.postMessage(message, []);
+
+/** Connects to the grader, whose port is this worker's first message. */
+export function connect(receive: (message: ToNode) => unknown): void {
+  addEventListener("message", ({ ports }) => {
+    [grader] = ports;
+    grader.addEventListener("message", ({ data }: MessageEvent<ToNode>) => void receive(data));
+    grader.start();
+  }, { once: true });
+}
 
 export class Pipes {
   private readonly decoders = { stdout: new TextDecoder("utf-8", { ignoreBOM: true }), stderr: new TextDecoder() };
@@ -15,7 +25,8 @@ export class Pipes {
   private input: Uint8Array = new Uint8Array();
   private onInput = (): void => {};
 
-  constructor(snapshot?: Uint8Array) {
+  /** Reports that the interpreter is ready. */
+  open(snapshot?: Uint8Array): void {
     post({ type: "started", snapshot });
   }
 

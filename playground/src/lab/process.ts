@@ -1,6 +1,7 @@
 // Runs each node in a worker of its own, which stands for a child process.
 
-import type { FromNode, Runtime, ToNode } from "./messages";
+import type { FromNode, Runtime } from "./messages";
+import { NodeWorker } from "./node-worker";
 
 /** A browser is slower than a native interpreter and cannot measure CPU time, so a step gets this multiple of its limit. */
 const STEP_LIMIT_FACTOR = 3;
@@ -16,21 +17,21 @@ export class Workers {
   /** Called once per tick. */
   onTick = (): void => {};
   private readonly url: string;
-  private readonly idle: Worker[] = [];
+  private readonly idle: NodeWorker[] = [];
 
   constructor(readonly runtime: Runtime) {
     this.url = URL.createObjectURL(new Blob([runtime.worker], { type: "text/javascript" }));
     setInterval(() => this.onTick(), TICK_MS);
   }
 
-  start(source: string): Worker {
+  start(source: string): NodeWorker {
     const reused = this.idle.pop();
-    const worker = reused ?? new Worker(this.url);
-    worker.postMessage({ type: "start", source, python: reused ? undefined : this.runtime.python } satisfies ToNode, []);
+    const worker = reused ?? new NodeWorker(this.url);
+    worker.send({ type: "start", source, python: reused ? undefined : this.runtime.python });
     return worker;
   }
 
-  release(worker: Worker, isBusy: boolean): void {
+  release(worker: NodeWorker, isBusy: boolean): void {
     if (this.runtime.python && !isBusy) this.idle.push(worker);
     else worker.terminate();
   }
@@ -38,8 +39,7 @@ export class Workers {
 
 export class NodeProcess {
   stderr = "";
-  private readonly worker: Worker;
-  private readonly listening = new AbortController();
+  private readonly worker: NodeWorker;
   private stdout = "";
   private state: "starting" | "busy" | "idle" = "starting";
   /** The exit code, or why the node cannot continue. */
@@ -51,16 +51,14 @@ export class NodeProcess {
 
   constructor(private readonly workers: Workers, source: string, private readonly log: (line: string) => void) {
     this.worker = workers.start(source);
-    const { signal } = this.listening;
-    this.worker.addEventListener("message", ({ data }: MessageEvent<FromNode>) => this.receive(data), { signal });
-    this.worker.addEventListener("error", ({ message }) => this.receive({ type: "refused", reason: `stopped its worker (${message})` }), { signal });
+    this.worker.receive = (message): void => this.receive(message);
   }
 
   write(text: string): void {
     this.steps = [this.steps?.[0] ?? text, text];
     this.state = "busy";
     this.stepMs = 0;
-    this.worker.postMessage({ type: "stdin", text } satisfies ToNode, []);
+    this.worker.send({ type: "stdin", text });
   }
 
   /** Returns more of stdout, the exit code, or null if the step has exceeded its limit. */
@@ -81,7 +79,7 @@ export class NodeProcess {
   }
 
   kill(): void {
-    this.listening.abort();
+    this.worker.receive = (): void => {};
     this.workers.release(this.worker, this.state !== "idle");
   }
 

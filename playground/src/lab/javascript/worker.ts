@@ -6,8 +6,7 @@ import { inspect } from "node-inspect-extracted";
 import streamProcess from "process/browser.js";
 
 import launcher from "../../../../nodes/launchers/launcher.js?text";
-import type { ToNode } from "../messages";
-import { Pipes, postRefusal } from "../pipes";
+import { Pipes, connect, postRefusal } from "../pipes";
 import { guarded, missing, refuse } from "./guard";
 import { Loop } from "./loop";
 import { createModules, type Modules } from "./modules";
@@ -90,6 +89,7 @@ function runProgram(script: string, modules: Modules): void {
 }
 
 async function start(script: string): Promise<void> {
+  pipes.open();
   const modules = createModules(loop, process, writeSync);
   replaceGlobals(modules);
   pipes.write("stdout", Buffer.from(FIRST_LINE));
@@ -101,7 +101,7 @@ async function start(script: string): Promise<void> {
   exit(process.exitCode ?? (isAwaiting ? UNSETTLED_AWAIT : 0));
 }
 
-listen("message", ({ data }: MessageEvent<ToNode>) => (data.type === "start" ? start(data.source).catch((error) => postRefusal(`stopped the launcher (${String(error)})`)) : pipes.deliver(data.text)));
+connect((data) => (data.type === "start" ? start(data.source).catch((error) => postRefusal(`stopped the launcher (${String(error)})`)) : pipes.deliver(data.text)));
 listen("error", (event) => {
   event.preventDefault();
   crash(event.error);

@@ -90,7 +90,8 @@ export class Python {
     for (const stream of module.FS.streams) if (stream) module.FS.close(stream);
     for (const [fd, path] of STDIO.entries()) module.FS.open(path, fd === 0 ? "r" : "w");
     module.FS.writeFile("/lab/node.py", source);
-    this.pipes = new Pipes(this.isShared ? undefined : this.snapshot);
+    this.pipes = new Pipes();
+    this.pipes.open(this.isShared ? undefined : this.snapshot);
     this.isShared = true;
     await this.execute("run_node()");
     // An exception that the launcher does not catch, such as KeyboardInterrupt.

@@ -1,12 +1,11 @@
 // The worker of a Python node. It runs one node after another.
 
-import type { ToNode } from "../messages";
-import { postRefusal } from "../pipes";
+import { connect, postRefusal } from "../pipes";
 import { Python } from "./interpreter";
 
 const python = new Python();
 
-addEventListener("message", async ({ data }: MessageEvent<ToNode>) => {
+connect(async (data) => {
   if (data.type === "stdin") return python.pipes?.deliver(data.text);
   try {
     if (data.python) await python.load(data.python);
