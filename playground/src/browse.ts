@@ -5,13 +5,15 @@ import { leadingComment } from "./edits";
 import type { Bundled } from "./messages";
 
 const FEATURED = ["raft/lecture", "raft/leader-crash", "raft/figure-8", "kafka/acks", "lessons/vector-clocks"];
+const ABBREVIATIONS = new Map([["2pc", "two-phase"], ["3pc", "three-phase"]]);
 
-/** The scenarios whose name, title or leading comment has every word. Matches in the name or title come first. */
+/** The scenarios whose name, title or leading comment has every word. Whole words come first, and then matches in the name or title. */
 export function search(library: Bundled[], query: string): Bundled[] {
-  const words = query.toLowerCase().split(/\s+/).filter(Boolean);
+  const words = query.toLowerCase().split(/\s+/).filter(Boolean).map((word) => ABBREVIATIONS.get(word) ?? word);
   if (words.length === 0) return [...new Set([...FEATURED.flatMap((name) => library.filter((one) => one.name === name)), ...library])];
-  const matching = (text: (one: Bundled) => string): Bundled[] => library.filter((one) => words.every((word) => text(one).toLowerCase().includes(word)));
-  return [...new Set([...matching(({ name, title }) => `${name} ${title}`), ...matching(({ name, title, text }) => `${name} ${title} ${leadingComment(text)}`)])];
+  const texts = [({ name, title }: Bundled): string => `${name} ${title}`, ({ name, title, text }: Bundled): string => `${name} ${title} ${leadingComment(text)}`];
+  const tests = [(text: string, word: string): boolean => text.split(/\W+/).includes(word), (text: string, word: string): boolean => text.includes(word)];
+  return [...new Set(tests.flatMap((has) => texts.flatMap((text) => library.filter((one) => words.every((word) => has(text(one).toLowerCase(), word))))))];
 }
 
 /** Fills the dialog, and calls `choose` with the name of the scenario that the user selects. */

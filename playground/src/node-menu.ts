@@ -1,5 +1,6 @@
 // The menu that opens beside a node or a message on the stage.
 
+import { countdown } from "../../reports/page/src/countdowns";
 import type { Cursor } from "../../reports/page/src/host";
 import { Health, type Trace } from "../../reports/page/src/trace";
 import { instant } from "../../reports/page/src/words";
@@ -16,7 +17,9 @@ function nodeItems(trace: Trace, actions: Actions, { timers, clients, operations
   const [name, health] = [trace.name(cursor.node), actions.health(cursor)];
   const client = clients.includes(name) ? name : clients[0];
   const peers = trace.facts.nodes.filter((peer) => peer.name !== name).slice(0, MAX_PEERS);
-  const armed = timers.filter((timer) => trace.c.countdowns[cursor.node]?.some((one) => one.name === timer) ?? trace.c.countdowns.length === 0);
+  // Firing a timer that is not set would do nothing. The fault bar has all of them.
+  const running = countdown(trace, cursor.node, trace.rowUpTo(cursor.view.now), cursor.view.now);
+  const armed = timers.filter((timer) => timer === running?.name);
   return [
     [health === Health.Down ? "Restart" : "Crash", actions.crashOrRestart(cursor)],
     [health === Health.Paused ? "Resume" : "Suspend", actions.pauseOrResume(cursor)],
@@ -36,6 +39,8 @@ export function nodeMenu(trace: Trace, actions: Actions, loaded: Loaded, apply: 
   byId("present-verdict").textContent = [...document.querySelector("#report .badge")!.childNodes].map((part) => part.textContent).join(" ");
   byId("present-undo").disabled = byId("undo").disabled;
   byId("present-undo").addEventListener("click", () => byId("undo").click());
+  // The bar has moved the stage down.
+  dispatchEvent(new Event("resize"));
 
   const menu = byId<HTMLDialogElement>("menu");
   let latest: Cursor;

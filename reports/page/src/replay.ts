@@ -587,8 +587,9 @@ class Replay {
     // A presentation remote must keep working after a menu has been used.
     const isRemote = this.isStaged && target.matches("select") && /^(Page(Up|Down)|Arrow(Left|Right))$/.test(event.key);
     if (event.ctrlKey || event.metaKey || event.altKey || (target.matches("input, textarea, select") && !isRemote)) return;
-    // Outside of the replay, keys scroll the page.
-    if (!full && !this.host?.lesson && !this.section.contains(target)) return;
+    // Outside of the replay, the other keys scroll the page.
+    const isStep = this.isStaged && target === document.body && /^Arrow(Left|Right)$/.test(event.key);
+    if (!full && !isStep && !this.host?.lesson && !this.section.contains(target)) return;
     if (event.key === " " && target.matches("button, [role=button]")) return;
     if (this.isStaged) {
       const action = { d: "diagram", p: "window", escape: full ? "window" : "" }[event.key.toLowerCase()];

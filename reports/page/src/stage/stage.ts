@@ -131,6 +131,7 @@ export class Stage {
 
   draw(): void {
     const { trace, steps, index, moment } = this;
+    this.fitBelowHeader();
     if (this.isAsking) this.caption.ask(steps[index + 1]);
     else if (index >= 0) this.caption.say(steps[index], this.choice);
     else this.caption.plain(this.commentary());
@@ -156,6 +157,13 @@ export class Stage {
   resize(): void {
     this.caption.fit();
     this.draw();
+  }
+
+  /** Lets the style sheet fit the stage into the first screen of a page, if it starts in the upper half. */
+  private fitBelowHeader(): void {
+    let { top } = this.root.getBoundingClientRect();
+    for (let outer = this.root.parentElement; outer; outer = outer.parentElement) top += outer.scrollTop;
+    this.root.style.setProperty("--above", `${top < innerHeight / 2 ? Math.round(top) : 24}px`);
   }
 
   private part<T extends HTMLElement>(selector: string): T {
