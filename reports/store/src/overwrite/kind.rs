@@ -129,7 +129,9 @@ impl Kind {
                 .is_some_and(|root| root.starts_with(r#"<testsuites name="rehearsal "#)),
             Kind::Trace => is_trace(text),
             Kind::Counterexample => {
-                (text.starts_with("# A counterexample: ") && text.contains(" is violated\""))
+                let titles = [": a counterexample to ", " is violated\""];
+                let has_title = titles.iter().any(|title| text.contains(title));
+                (text.starts_with("# A counterexample: ") && has_title)
                     || text.starts_with("# The graded run, with seed ")
                     || (text.starts_with("# The smallest ")
                         && first_line.ends_with(" was interrupted."))
