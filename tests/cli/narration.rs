@@ -32,7 +32,10 @@ fn a_step_occurs_only_if_its_event_and_state_do() {
         (r#"event = { kind = "send", node = "n1", peer = "n2", has = "put" }"#, Ok(310)),
         (r#"event = { kind = "send", node = "n2", has = "RequestVote" }"#, Err("no send on n2")),
         (r#"state.n3.process = "down""#, Ok(500)),
-        ("state.n3.rank = \"follower\"", Err("n3.rank is absent")),
+        (
+            "state.n3.rank = \"follower\"",
+            Err("n3.rank is absent, not \"follower\", because n3 is down"),
+        ),
         ("state.n3 = { rank = \"follower\", process = \"down\" }", Ok(500)),
         ("state.n3.process = \"up\"\nat = \"600ms\"", Err(r#"n3.process is "down", not "up""#)),
         ("state.n1.rank = \"leader\"\nbefore = \"400ms\"", Err("the previous step is later")),

@@ -124,16 +124,38 @@ impl<'a> Run<'a> {
             }
         }
         Err(match (closest.map(|(_, mismatch)| mismatch), &step.event) {
-            (Some((at_ns, (Condition { node, field, text, .. }, value))), _) => {
-                let value = value.map_or("absent".to_owned(), |value| format!("{value:?}"));
-                format!("at {}, {node}.{field} is {value}, not {text:?}", SimTime(at_ns))
+            (Some((at_ns, (Condition { node, field, text, .. }, Some(value)))), _) => {
+                format!("at {}, {node}.{field} is {value:?}, not {text:?}", SimTime(at_ns))
             }
+            (Some((at_ns, (condition, None))), _) => self.explain_absence(condition, at_ns),
             (None, event) => {
                 let event = event.as_ref().map(Event::describe).unwrap_or_default();
                 let until = SimTime(before.min(record.head.virtual_ns));
                 format!("no {event} between {} and {until}", SimTime(from))
             }
         })
+    }
+
+    fn explain_absence(
+        &self,
+        Condition { node, field, text, .. }: &Condition,
+        at_ns: u64,
+    ) -> String {
+        let mut timeline = self.fields.get(&(node.as_str(), field.as_str())).into_iter().flatten();
+        let cause = match self.health(node, at_ns) {
+            Some(Health::Down) => format!(", because {node} is down"),
+            Some(_) if timeline.all(|(_, value)| value.is_none()) => {
+                "; `rehearsal trace --kind view` shows the fields that exist".to_owned()
+            }
+            _ => String::new(),
+        };
+        format!("at {}, {node}.{field} is absent, not {text:?}{cause}", SimTime(at_ns))
+    }
+
+    fn health(&self, node: &str, at_ns: u64) -> Option<Health> {
+        let changes = &self.record.standings;
+        let earlier = &changes[..changes.partition_point(|change| change.at_ns <= at_ns)];
+        Some(earlier.iter().rfind(|change| self.name(Some(change.node)) == Some(node))?.health)
     }
 
     /// The positions at which `event` occurs. Without an event, `start` and every later row.
@@ -183,10 +205,7 @@ impl<'a> Run<'a> {
         if node == WORKLOAD {
             return self.workload_figure(field, at_ns);
         }
-        let changes = &self.record.standings;
-        let earlier = &changes[..changes.partition_point(|change| change.at_ns <= at_ns)];
-        let health =
-            earlier.iter().rfind(|change| self.name(Some(change.node)) == Some(node))?.health;
+        let health = self.health(node, at_ns)?;
         if field == PROCESS {
             return Some(PROCESS_STATES[health as usize].to_owned());
         }
