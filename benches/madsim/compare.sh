@@ -3,7 +3,7 @@
 set -euo pipefail
 cd "$(dirname "$0")"
 rehearsal=${REHEARSAL:-../../target/release/rehearsal}
-cargo build --release --quiet
+cargo build --release --locked --quiet
 out=$(mktemp -d)
 trap 'rm -r "$out"' EXIT
 
