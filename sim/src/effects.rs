@@ -13,7 +13,7 @@ use crate::bug::{BugSet, PlantedBug};
 use crate::distribution::Sampler;
 use crate::extension::{AnyExtension, ConfigExtension};
 use crate::history::CallId;
-use crate::protocol::{Event, Kinds, Message, NodeId, Protocol, ReplyOf};
+use crate::protocol::{Event, Kinds, Message, NodeId, Protocol, ReplyOf, StreamId};
 use crate::random::Stream;
 use crate::service::Outcome;
 use crate::time::{LocalTime, Span, SpanRange};
@@ -49,6 +49,7 @@ pub(crate) enum Effect<P: Payloads> {
     },
     Connect(NodeId),
     Close(NodeId),
+    Stream(StreamEffect),
     Work(Span),
     Note(P::Event),
     Arm {
@@ -116,6 +117,7 @@ impl<P: Payloads> Effect<P> {
             }
             Effect::Connect(peer) => Effect::Connect(peer),
             Effect::Close(peer) => Effect::Close(peer),
+            Effect::Stream(effect) => Effect::Stream(effect),
             Effect::Work(span) => Effect::Work(span),
             Effect::Truncate { keep } => Effect::Truncate { keep },
             Effect::Count { name, by } => Effect::Count { name, by },
@@ -127,6 +129,16 @@ impl<P: Payloads> Effect<P> {
             Effect::Done => Effect::Done,
         }
     }
+}
+
+/// A change to a node's streams or listening ports.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum StreamEffect {
+    Listen(u16),
+    StopListening(u16),
+    Open(NodeId, StreamId),
+    Close(NodeId, StreamId),
+    Reset(NodeId, StreamId),
 }
 
 pub(crate) fn map_reply<A, B>(outcome: Outcome<A>, convert: impl FnOnce(A) -> B) -> Outcome<B> {
@@ -291,6 +303,34 @@ impl<'a, P: Protocol> Effects<'a, P> {
     pub fn close(&mut self, peer: NodeId) {
         self.assert_exists(peer);
         self.record(Effect::Close(peer), false);
+    }
+    /// Accepts streams to `port` until [`Effects::stop_listening`] or the end of the process. The
+    /// host refuses streams to other ports. Requires [`Uses::streams`](crate::uses::Uses::streams).
+    pub fn listen(&mut self, port: u16) {
+        self.record(Effect::Stream(StreamEffect::Listen(port)), false);
+    }
+    /// Refuses new streams to `port`. Those already accepted stay open.
+    pub fn stop_listening(&mut self, port: u16) {
+        self.record(Effect::Stream(StreamEffect::StopListening(port)), false);
+    }
+    /// Opens a stream to `peer`, unless it is open. [`Protocol::stream_event`] receives the result.
+    /// Requires [`Uses::streams`](crate::uses::Uses::streams).
+    ///
+    /// # Panics
+    /// If this node is `peer`, or is not the stream's client.
+    pub fn open_stream(&mut self, peer: NodeId, stream: StreamId) {
+        self.assert_exists(peer);
+        assert!(stream.client == self.me, "only the client of a stream can open it");
+        assert!(peer != self.me, "a node cannot open a stream to itself");
+        self.record(Effect::Stream(StreamEffect::Open(peer, stream)), false);
+    }
+    /// Like [`Effects::close`], for a stream.
+    pub fn close_stream(&mut self, peer: NodeId, stream: StreamId) {
+        self.record(Effect::Stream(StreamEffect::Close(peer, stream)), false);
+    }
+    /// Like [`Effects::close_stream`], but the peer receives `Reset` instead of `Closed`.
+    pub fn reset_stream(&mut self, peer: NodeId, stream: StreamId) {
+        self.record(Effect::Stream(StreamEffect::Reset(peer, stream)), false);
     }
     /// Occupies one of the node's cores for `span`. The step's later sends, replies, connects and
     /// closes wait for the work, and a crash or exit discards them. Other effects apply at once.

@@ -143,6 +143,12 @@ pub trait Message: Clone + Debug + Kinds + 'static {
         false
     }
 
+    /// The stream that carries the message, in a protocol that declares [`Uses::streams`]. The
+    /// message is dropped if that stream is not open. Without a stream, it is a datagram.
+    fn stream(&self) -> Option<StreamId> {
+        None
+    }
+
     /// Adds the contents to the run's digest. Encode each field explicitly to keep the digest
     /// stable. By default, the digest covers only the message's time, link, kind, sequence number
     /// and size.
@@ -403,6 +409,17 @@ pub trait Protocol: Sized + Debug + 'static {
     /// [`Uses::resets_on_kill`].
     fn connection(&mut self, _peer: NodeId, _event: ConnectionEvent, _fx: &mut Effects<'_, Self>) {}
 
+    /// Like [`Protocol::connection`], for a stream. The accepting node learns of a new stream from
+    /// its `Established` event, which precedes its messages.
+    fn stream_event(
+        &mut self,
+        _peer: NodeId,
+        _stream: StreamId,
+        _event: ConnectionEvent,
+        _fx: &mut Effects<'_, Self>,
+    ) {
+    }
+
     /// Handles the SIGTERM of a `stop` fault or a rolling restart. The node can hand over its work,
     /// and keeps receiving inputs until it calls [`Effects::exit`] or its grace period ends. By
     /// default, it exits at once.
@@ -549,6 +566,26 @@ impl<P: Protocol> Debug for Input<P> {
     }
 }
 
+/// Identifies a stream: one of any number of independent connections between two nodes. Both ends
+/// use the same ID. See [`Uses::streams`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[non_exhaustive]
+pub struct StreamId {
+    /// The node that opens the stream.
+    pub client: NodeId,
+    /// The port on which the other node listens.
+    pub port: u16,
+    /// Chosen by the client. It should not repeat, even after a restart.
+    pub number: u64,
+}
+
+impl StreamId {
+    /// Creates an ID for [`Effects::open_stream`].
+    pub const fn new(client: NodeId, port: u16, number: u64) -> StreamId {
+        StreamId { client, port, number }
+    }
+}
+
 /// An input to [`Protocol::connection`]. After any event but `Established`, the connection is gone,
 /// its last messages may be lost, and the next send uses a new one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -556,7 +593,8 @@ impl<P: Protocol> Debug for Input<P> {
 pub enum ConnectionEvent {
     /// The handshake completed. Both ends receive this event.
     Established,
-    /// The peer's host is up, but its process is not. No message was delivered.
+    /// The peer's host is up, but its process is not, or does not listen on the stream's port. No
+    /// message was delivered.
     Refused,
     /// The handshake did not complete in time. No message was delivered.
     ConnectTimeout,

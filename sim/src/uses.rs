@@ -56,6 +56,7 @@ pub struct Uses {
     pub(crate) leader_ranks: &'static [&'static str],
     has_linux_tcp: bool,
     pub(crate) resets_on_kill: bool,
+    has_streams: bool,
 }
 
 /// Roles after the 64th share a bit.
@@ -105,6 +106,14 @@ impl Uses {
         Uses { resets_on_kill: true, ..self }
     }
 
+    /// Replaces the one connection per pair of nodes with streams, which the protocol opens with
+    /// [`Effects::open_stream`](crate::effects::Effects::open_stream). A message without a
+    /// [stream](crate::protocol::Message::stream) is a datagram, whatever `network.connections` is.
+    #[must_use]
+    pub fn streams(self) -> Uses {
+        Uses { has_streams: true, ..self }
+    }
+
     /// Sets the hint shown to users who configure this feature although the protocol does not use
     /// it.
     #[must_use]
@@ -135,6 +144,11 @@ impl Uses {
     /// Whether a role, given by its index, uses a feature.
     pub fn has_on(&self, feature: Feature, role: usize) -> bool {
         self.roles[feature as usize] & bit(role) != 0
+    }
+
+    /// Whether the protocol declares [`Uses::streams`].
+    pub fn has_streams(&self) -> bool {
+        self.has_streams
     }
 
     /// The connection settings of a scenario that sets none.

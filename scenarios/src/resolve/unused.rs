@@ -38,7 +38,17 @@ const CONNECTION_KEYS: [&str; 6] = [
 ];
 
 pub(crate) fn warn(ctx: &mut LoadContext<'_>, entry: &Entry, plan: &Plan) {
-    if plan.settings().connections.enabled == Some(false) {
+    let has_streams = entry.uses(plan).is_some_and(|uses| uses.has_streams());
+    let switch = Path::of("network").key("connections");
+    if has_streams && ctx.tree.at(&switch).is_some() {
+        let reason = format!("`{}` opens its own connections, beside its datagrams", entry.name);
+        ctx.report(diagnose::without_effect(
+            ctx.key_site(&switch),
+            &switch,
+            &reason,
+            "remove the key",
+        ));
+    } else if plan.settings().connections.enabled == Some(false) {
         for path in CONNECTION_KEYS.map(|key| Path::of("network").key(key)) {
             if ctx.tree.at(&path).is_some() {
                 let (reason, help) = ("connections are off", "set `network.connections = true`");

@@ -5,7 +5,7 @@ use std::fmt;
 use rehearsal_core::digest::Digest;
 
 use crate::embed::Wraps;
-use crate::protocol::{Kinds, Message};
+use crate::protocol::{Kinds, Message, StreamId};
 
 /// Identifies a request among all that its sender makes, even across restarts.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -65,6 +65,9 @@ impl<B: Message> Message for Rpc<B> {
     }
     fn is_datagram(&self) -> bool {
         self.body().is_datagram()
+    }
+    fn stream(&self) -> Option<StreamId> {
+        self.body().stream()
     }
     fn digest(&self, digest: &mut Digest) {
         self.body().digest(digest);

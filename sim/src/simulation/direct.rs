@@ -176,6 +176,10 @@ impl<P: Protocol> Host<P> for Direct<'_, P> {
                 state.connection(peer, event, fx);
                 return Protocol::standing(state);
             }
+            Input::Stream(peer, stream, event) => {
+                state.stream_event(peer, stream, event, fx);
+                return Protocol::standing(state);
+            }
             Input::Stop => {
                 state.stop(fx);
                 return Protocol::standing(state);

@@ -18,7 +18,7 @@ use super::{Faults, Simulation, StepCause};
 use crate::assessment::Assessment;
 use crate::distribution::Sampler;
 use crate::plan::Plan;
-use crate::protocol::{ConnectionEvent, NodeId, NodeStatus};
+use crate::protocol::{ConnectionEvent, NodeId, NodeStatus, StreamId};
 use crate::time::{SimTime, Span};
 use crate::view::View;
 use std::sync::Arc;
@@ -99,6 +99,7 @@ pub(crate) trait Engine<'a> {
     fn report_unreachable(&mut self, msg_id: MessageId, correlation_id: u64);
     /// Passes a connection event to a node.
     fn connection_event(&mut self, id: NodeId, peer: NodeId, event: ConnectionEvent);
+    fn stream_event(&mut self, id: NodeId, peer: NodeId, stream: StreamId, event: ConnectionEvent);
     /// Invokes a workload operation on a client node.
     fn call(&mut self, client: NodeId, user: Option<u32>, next_operation: NextOperation);
 

@@ -17,7 +17,9 @@ use super::workload::NextOperation;
 use super::{Event, InFlightMessage, Simulation, StepCause, TraceState, versions};
 use crate::assessment::Assessment;
 use crate::plan::Plan;
-use crate::protocol::{ConnectionEvent, Kinds as _, Message as _, NodeId, RecoveredRecord};
+use crate::protocol::{
+    ConnectionEvent, Kinds as _, Message as _, NodeId, RecoveredRecord, StreamId,
+};
 use crate::record::{Detail, NodeFault, RowKind};
 use crate::service::Outcome;
 use crate::time::{LocalTime, SimTime, Span};
@@ -268,6 +270,10 @@ impl<'a, P: State> Engine<'a> for Simulation<'a, P> {
         self.step(id, Input::Connection(peer, event));
     }
 
+    fn stream_event(&mut self, id: NodeId, peer: NodeId, stream: StreamId, event: ConnectionEvent) {
+        self.step(id, Input::Stream(peer, stream, event));
+    }
+
     fn call(&mut self, client: NodeId, user: Option<u32>, next: NextOperation) {
         Simulation::call(self, client, user, next);
     }
@@ -421,10 +427,10 @@ impl<P: State> Simulation<'_, P> {
         if index >= self.held_bodies.len() {
             self.held_bodies.resize_with(index + 1, || None);
         }
-        let needs_connection = self.needs_connection(&body);
+        let (needs_connection, stream) = (self.needs_connection(&body), body.stream());
         self.held_bodies[index] = Some(body);
         if needs_connection {
-            self.engine().send_on_connection(number);
+            self.engine().send_on_connection(number, stream);
         } else {
             self.engine().depart(number, decision);
         }

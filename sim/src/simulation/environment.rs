@@ -148,7 +148,7 @@ impl Environment {
             is_scripted: false,
             network: Network::new(Keyed::new(seed), &compiled, metadata.messages.len()),
             held_messages: HeldMessages::default(),
-            transport: Transport::of(plan, &metadata),
+            transport: None,
             messages: MessageCounts::default(),
             in_flight_limit: plan.limits.in_flight,
             littles_law: LittlesLawCheck::default(),

@@ -15,7 +15,7 @@ use crate::check::{Budget, Verdict};
 use crate::effects::{BufferedEffect, Payloads};
 use crate::history::{CallId, ExportedHistory};
 use crate::invariant::{Evidence, ObservedEvent};
-use crate::protocol::{ConnectionEvent, NodeId, NodeStatus, RecoveredRecord};
+use crate::protocol::{ConnectionEvent, NodeId, NodeStatus, RecoveredRecord, StreamId};
 use crate::random::Stream;
 use crate::service::Outcome;
 use crate::time::{LocalTime, SimTime, Span};
@@ -46,6 +46,7 @@ pub(crate) enum Input<P: State> {
     Refused { to: NodeId, kind: usize, correlation_id: u64 },
     WriteFailed { lost: u64 },
     Connection(NodeId, ConnectionEvent),
+    Stream(NodeId, StreamId, ConnectionEvent),
     Stop,
 }
 

@@ -15,7 +15,7 @@ use super::{Event, Node, Simulation};
 use crate::effects::{BufferedEffect, Effect};
 use crate::plan::WALL_START;
 use crate::plan::{self, Plan};
-use crate::protocol::NodeId;
+use crate::protocol::{Message as _, NodeId};
 use crate::random::{Purpose, Seed, Stream};
 use crate::record::DropReason;
 use crate::time::{LocalTime, SimTime, Span};
@@ -154,7 +154,9 @@ impl<P: State> Simulation<'_, P> {
         // A full queue drops only datagrams. A message on a connection is kept, as if it waited in
         // the socket's receive buffer.
         let is_full = self.nodes[id.index()].processor().is_some_and(Processor::is_full);
-        if is_full && env.transport.is_none() {
+        if is_full
+            && env.transport.as_ref().is_none_or(|it| it.has_streams && body.stream().is_none())
+        {
             env.messages.dropped.overflow += 1;
             env.count("processor_overflows", 1);
             env.record_drop(msg_id, QUEUE_FULL_CODE, DropReason::InboxFull);
@@ -254,6 +256,7 @@ impl<P: State> Simulation<'_, P> {
             | Effect::Reply { .. }
             | Effect::Connect(_)
             | Effect::Close(_)
+            | Effect::Stream(_)
             | Effect::Work(_) = recorded.effect
             {
                 let done = BufferedEffect { effect: Effect::Done, held: false };

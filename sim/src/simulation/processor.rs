@@ -75,7 +75,8 @@ impl<P: State> Job<P> {
             Task::Step(
                 Input::Message { from: peer, .. }
                 | Input::Refused { to: peer, .. }
-                | Input::Connection(peer, _),
+                | Input::Connection(peer, _)
+                | Input::Stream(peer, ..),
             ) => Some(peer),
             _ => None,
         }

@@ -7,6 +7,7 @@ use super::direct::Direct;
 use super::engine::Engine;
 use super::environment::{Environment, ProtocolMetadata};
 use super::host::State;
+use super::transport::Transport;
 use super::verdict::LINEARIZABLE;
 use super::workload::Workload;
 use super::{CompiledPlan, Node, Simulation, TraceState, Wheel};
@@ -80,9 +81,8 @@ pub(super) fn environment_of<P: Protocol>(
     seed: u64,
     trace_rows: usize,
 ) -> Environment {
-    let mut env = env(plan, Seed(seed), |role| P::Role::ALL[role].1, metadata::<P>(), trace_rows);
-    env.uses = Uses::of::<P>(plan);
-    env
+    let uses = Uses::of::<P>(plan);
+    env(plan, Seed(seed), |role| P::Role::ALL[role].1, metadata::<P>(), uses, trace_rows)
 }
 
 fn env(
@@ -90,6 +90,7 @@ fn env(
     seed: Seed,
     role: fn(usize) -> RoleInfo,
     metadata: ProtocolMetadata,
+    uses: Option<Uses>,
     trace_rows: usize,
 ) -> Environment {
     let compiled = CompiledPlan::of(plan, role);
@@ -97,6 +98,8 @@ fn env(
     let clients: Vec<NodeId> = clients.map(|(id, _)| NodeId(id)).collect();
     let workload = compiled.workload.clone().filter(|_| !clients.is_empty());
     let mut env = Environment::new(plan, seed, compiled, metadata, trace_rows);
+    env.uses = uses;
+    env.transport = Transport::of(plan, &env);
     if let Some(tracer) = &mut env.tracer {
         tracer.keeps_first_failure = plan.faults.is_empty();
     }

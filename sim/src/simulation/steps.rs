@@ -92,7 +92,9 @@ impl<P: State> Simulation<'_, P> {
             Input::Call { operation, .. } => StepCause::Call(P::operation_kind(operation)),
             Input::Refused { to, kind, .. } => StepCause::Refusal(*to, *kind),
             Input::WriteFailed { .. } => StepCause::WriteFailed,
-            Input::Connection(peer, event) => StepCause::Connection(*peer, *event),
+            Input::Connection(peer, event) | Input::Stream(peer, _, event) => {
+                StepCause::Connection(*peer, *event)
+            }
             Input::Stop => StepCause::Stop,
         };
         let (state, context) = self.nodes[id.index()].enter(id, self.env.now);
@@ -196,6 +198,7 @@ impl<P: State> Simulation<'_, P> {
             Effect::Exit(reason) => self.exiting = Some(reason),
             Effect::Connect(peer) => self.engine().connect(id, *peer),
             Effect::Close(peer) => self.engine().disconnect(id, *peer),
+            Effect::Stream(effect) => self.engine().apply_stream_effect(id, *effect),
             Effect::Work(_) => unreachable!("work never waits for the disk"),
             Effect::Done => {}
             Effect::Append(_) | Effect::Truncate { .. } | Effect::Rewrite(_) => {
@@ -257,7 +260,10 @@ impl<P: State> Simulation<'_, P> {
 
     #[inline(always)]
     pub(super) fn needs_connection(&self, body: &P::Message) -> bool {
-        self.env.transport.is_some() && (!body.is_datagram() || self.env.is_scripted)
+        let Some(transport) = &self.env.transport else { return false };
+        let is_datagram =
+            if transport.has_streams { body.stream().is_none() } else { body.is_datagram() };
+        !is_datagram || self.env.is_scripted
     }
 
     /// Sends a message and its duplicate, each with its own latency and loss.

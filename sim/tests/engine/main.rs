@@ -26,5 +26,6 @@ mod rng_independence;
 mod script_commands;
 mod scripted_protocol;
 mod signals;
+mod streams;
 mod timers;
 mod workload;

@@ -128,6 +128,7 @@ impl<P: Protocol> Host<Erased> for Adapter<'_, P> {
             }
             Input::WriteFailed { lost } => Input::WriteFailed { lost },
             Input::Connection(peer, event) => Input::Connection(peer, event),
+            Input::Stream(peer, stream, event) => Input::Stream(peer, stream, event),
             Input::Stop => Input::Stop,
         };
         self.buffer.clear();

@@ -7,7 +7,7 @@ use std::hash::{Hash, Hasher};
 use std::rc::Rc;
 
 use crate::effects::Payloads;
-use crate::protocol::{Kinds, Message, NodeId, NodeStatus, Protocol, Timer};
+use crate::protocol::{Kinds, Message, NodeId, NodeStatus, Protocol, StreamId, Timer};
 use crate::simulation::Digest;
 use crate::simulation::dense_map::hash_of;
 use crate::simulation::host::{Host, State};
@@ -130,6 +130,7 @@ pub(crate) trait DynMessage: Any + Debug {
     fn boxed_clone(&self) -> Box<dyn DynMessage>;
     fn wire_size(&self) -> u32;
     fn identifier(&self) -> u64;
+    fn stream_id(&self) -> Option<StreamId>;
     fn add_to(&self, digest: &mut Digest);
     fn describe(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result;
 }
@@ -160,6 +161,10 @@ impl<M: Message> DynMessage for Slot<M> {
 
     fn identifier(&self) -> u64 {
         self.message().quote()
+    }
+
+    fn stream_id(&self) -> Option<StreamId> {
+        self.message().stream()
     }
 
     fn add_to(&self, digest: &mut Digest) {
@@ -208,6 +213,10 @@ impl Message for AnyMessage {
 
     fn quote(&self) -> u64 {
         self.body.identifier()
+    }
+
+    fn stream(&self) -> Option<StreamId> {
+        self.body.stream_id()
     }
 
     fn digest(&self, digest: &mut Digest) {

@@ -209,6 +209,7 @@ impl<'a, P: Hashable> Typed<'a, P> {
                 | Effect::Tell { .. }
                 | Effect::Connect(_)
                 | Effect::Close(_)
+                | Effect::Stream(_)
                 | Effect::Work(_)
                 | Effect::Done => continue,
             };

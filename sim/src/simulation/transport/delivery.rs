@@ -2,6 +2,7 @@
 
 use super::packets::Payload;
 use super::socket::{Segment, Socket, SocketId, State};
+use crate::protocol::StreamId;
 use crate::record::{ConnectionChange, DropReason};
 use crate::simulation::engine::Engine;
 use crate::simulation::event::UntypedEvent;
@@ -15,10 +16,24 @@ const CONGESTED: usize = 10;
 const SEGMENTS_PER_ACK: usize = 4;
 
 impl<'a> dyn Engine<'a> + '_ {
-    /// Sends a held message, connecting first if necessary.
-    pub(in crate::simulation) fn send_on_connection(&mut self, message: u32) {
+    /// Sends a held message. The shared connection opens on demand, but a stream must be open.
+    pub(in crate::simulation) fn send_on_connection(
+        &mut self,
+        message: u32,
+        stream: Option<StreamId>,
+    ) {
         let (msg_id, now) = (self.env().held_messages.id_of(message), self.now());
-        let id = self.open(msg_id.from(), msg_id.to());
+        let id = match stream.filter(|_| self.transport().has_streams) {
+            None => Some(self.open(msg_id.from(), msg_id.to(), None)),
+            stream => self.current_socket(msg_id.from(), msg_id.to(), stream),
+        };
+        let Some(id) = id else {
+            return self.drop_held_message(
+                message,
+                DropClass::Refused,
+                DropReason::ConnectionClosed,
+            );
+        };
         self.socket(id).last_message = now;
         self.send_segment(id, Segment::Message(message));
     }
@@ -159,8 +174,7 @@ impl<'a> dyn Engine<'a> + '_ {
                 }
                 Segment::Message(message) => {
                     socket.last_message = now;
-                    let Socket { node, peer, .. } = *socket;
-                    if self.current_socket(node, peer) != Some(id) {
+                    if !self.is_current(id) {
                         self.env_mut().count("stale_deliveries", 1);
                     }
                     self.deliver_held_message(message);

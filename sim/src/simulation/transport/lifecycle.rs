@@ -2,7 +2,7 @@
 
 use super::packets::Payload;
 use super::socket::{Segment, Socket, SocketId, State, Timeout};
-use crate::protocol::{ConnectionEvent, NodeId};
+use crate::protocol::{ConnectionEvent, NodeId, StreamId};
 use crate::record::{CloseReason, ConnectionChange, DropReason};
 use crate::simulation::engine::Engine;
 use crate::simulation::environment::Tag;
@@ -14,6 +14,7 @@ use crate::simulation::held_messages::DropClass;
 struct Notification {
     node: NodeId,
     peer: NodeId,
+    stream: Option<StreamId>,
     event: ConnectionEvent,
     row: Option<u64>,
 }
@@ -21,16 +22,21 @@ struct Notification {
 impl<'a> dyn Engine<'a> + '_ {
     pub(in crate::simulation) fn connect(&mut self, node: NodeId, peer: NodeId) {
         if self.env().transport.is_some() && node != peer {
-            self.open(node, peer);
+            self.open(node, peer, None);
         }
     }
 
     /// Returns a node's current socket for a peer, and starts a handshake if there is none.
-    pub(super) fn open(&mut self, node: NodeId, peer: NodeId) -> SocketId {
-        let id = self.current_socket(node, peer).unwrap_or_else(|| {
+    pub(super) fn open(
+        &mut self,
+        node: NodeId,
+        peer: NodeId,
+        stream: Option<StreamId>,
+    ) -> SocketId {
+        let id = self.current_socket(node, peer, stream).unwrap_or_else(|| {
             self.transport().attempts += 1;
             let number = self.transport().attempts;
-            let id = self.add_socket(node, peer, number);
+            let id = self.add_socket(node, peer, stream, number);
             self.trace_socket(id, ConnectionChange::Connecting, None);
             self.transmit(id, Payload::Syn);
             id
@@ -42,20 +48,29 @@ impl<'a> dyn Engine<'a> + '_ {
     /// In a script, continues the handshakes that waited for a node's first boot.
     pub(in crate::simulation) fn listen(&mut self, node: NodeId) {
         for peer in self.all() {
-            if let Some(id) = self.current_socket(peer, node) {
+            if let Some(id) = self.current_socket(peer, node, None) {
                 self.transmit(id, Payload::Syn);
             }
         }
     }
 
-    fn add_socket(&mut self, node: NodeId, peer: NodeId, number: u64) -> SocketId {
+    fn add_socket(
+        &mut self,
+        node: NodeId,
+        peer: NodeId,
+        stream: Option<StreamId>,
+        number: u64,
+    ) -> SocketId {
         let now = self.now();
-        let socket = Socket { row: self.cause(), ..Socket::new(node, peer, number, now) };
+        let socket = Socket { row: self.cause(), stream, ..Socket::new(node, peer, number, now) };
         let transport = self.transport();
         let id = SocketId(transport.sockets.len());
         transport.sockets.push(Some(Box::new(socket)));
         transport.by_node[node.index()].insert(id);
-        transport.current[node.index()].insert(peer, id);
+        match stream {
+            None => transport.current[node.index()].insert(peer, id),
+            Some(stream) => transport.streams.insert((node, peer, stream), id),
+        };
         self.schedule_timeout(id);
         self.start_retransmit_timer(id, now);
         id
@@ -64,8 +79,8 @@ impl<'a> dyn Engine<'a> + '_ {
     /// Answers the first SYN of `remote`. Simultaneous attempts merge into one connection. An older
     /// connection is no longer used for new messages, but still delivers its data.
     pub(super) fn accept(&mut self, remote: SocketId) {
-        let Socket { node: peer, peer: node, number, .. } = *self.socket(remote);
-        let (id, replaced) = match self.current_socket(node, peer) {
+        let Socket { node: peer, peer: node, stream, number, .. } = *self.socket(remote);
+        let (id, replaced) = match self.current_socket(node, peer, stream) {
             Some(id) if self.socket(id).remote.is_none() => {
                 self.trace_socket(id, ConnectionChange::Merged(number), None);
                 (id, None)
@@ -73,7 +88,7 @@ impl<'a> dyn Engine<'a> + '_ {
             old => {
                 let change = ConnectionChange::Ended(CloseReason::Replaced);
                 let replaced = old.and_then(|id| self.report(id, ConnectionEvent::Reset, change));
-                (self.add_socket(node, peer, number), replaced)
+                (self.add_socket(node, peer, stream, number), replaced)
             }
         };
         self.socket(remote).remote = Some(id);
@@ -100,7 +115,7 @@ impl<'a> dyn Engine<'a> + '_ {
     }
 
     pub(in crate::simulation) fn disconnect(&mut self, node: NodeId, peer: NodeId) {
-        if let Some(id) = self.current_socket(node, peer) {
+        if let Some(id) = self.current_socket(node, peer, None) {
             self.trace_socket(id, ConnectionChange::Closed, None);
             self.shut_down(id, ConnectionEvent::Closed);
         }
@@ -108,8 +123,16 @@ impl<'a> dyn Engine<'a> + '_ {
 
     /// Closes the sockets of a process that died, as its operating system would.
     pub(in crate::simulation) fn close_sockets(&mut self, node: NodeId) {
+        if let Some(transport) = &mut self.env_mut().transport {
+            transport.listening.retain(|(listener, _)| *listener != node);
+        }
         for id in self.sockets_of(node) {
-            self.shut_down(id, ConnectionEvent::Reset);
+            // As on Linux, the peer of a stream cannot distinguish this from an orderly close.
+            let is_stream = self.socket(id).stream.is_some();
+            self.shut_down(
+                id,
+                if is_stream { ConnectionEvent::Closed } else { ConnectionEvent::Reset },
+            );
         }
     }
 
@@ -126,7 +149,7 @@ impl<'a> dyn Engine<'a> + '_ {
     }
 
     /// Ends the stream after the data that was sent. The peer then receives `event`.
-    fn shut_down(&mut self, id: SocketId, event: ConnectionEvent) {
+    pub(super) fn shut_down(&mut self, id: SocketId, event: ConnectionEvent) {
         match self.socket(id).state {
             State::Connecting => {
                 self.remove_socket(id, DropClass::Loss, DropReason::HandshakeAbandoned);
@@ -146,6 +169,7 @@ impl<'a> dyn Engine<'a> + '_ {
             self.remove_socket(remote, DropClass::Refused, DropReason::ConnectionClosed);
         }
         let reason = match event {
+            ConnectionEvent::Reset if self.socket(id).stream.is_some() => CloseReason::Reset,
             ConnectionEvent::Reset => CloseReason::PeerDied,
             _ => CloseReason::ClosedByPeer,
         };
@@ -239,9 +263,12 @@ impl<'a> dyn Engine<'a> + '_ {
 
     /// Stops using a socket for new messages.
     fn detach(&mut self, id: SocketId) {
-        let Socket { node, peer, .. } = *self.socket(id);
-        if self.current_socket(node, peer) == Some(id) {
-            self.transport().current[node.index()].remove(&peer);
+        let Socket { node, peer, stream, .. } = *self.socket(id);
+        if self.is_current(id) {
+            match stream {
+                None => self.transport().current[node.index()].remove(&peer),
+                Some(stream) => self.transport().streams.remove(&(node, peer, stream)),
+            };
         }
     }
 
@@ -269,13 +296,18 @@ impl<'a> dyn Engine<'a> + '_ {
         change: ConnectionChange,
     ) -> Option<Notification> {
         self.trace_socket(id, change, None);
-        let Socket { node, peer, row, is_in_use, .. } = *self.socket(id);
-        let is_current = self.current_socket(node, peer) == Some(id);
-        (is_current && is_in_use).then_some(Notification { node, peer, event, row })
+        let Socket { node, peer, stream, row, is_in_use, .. } = *self.socket(id);
+        (is_in_use && self.is_current(id)).then_some(Notification {
+            node,
+            peer,
+            stream,
+            event,
+            row,
+        })
     }
 
     fn notify(&mut self, notification: Option<Notification>) {
-        let Some(Notification { node, peer, event, row }) = notification else { return };
+        let Some(Notification { node, peer, stream, event, row }) = notification else { return };
         let metric = match event {
             ConnectionEvent::Established => "connections_established",
             ConnectionEvent::Refused => "connections_refused",
@@ -287,6 +319,9 @@ impl<'a> dyn Engine<'a> + '_ {
         env.count(metric, 1);
         env.digest(Tag::Connection, u64::from(node.0), u64::from(peer.0), event as u64);
         self.set_cause(row);
-        self.connection_event(node, peer, event);
+        match stream {
+            None => self.connection_event(node, peer, event),
+            Some(stream) => self.stream_event(node, peer, stream, event),
+        }
     }
 }

@@ -12,6 +12,7 @@ mod delivery;
 mod lifecycle;
 mod packets;
 mod socket;
+mod streams;
 
 use rehearsal_core::sorted::{SortedMap, SortedSet};
 
@@ -19,10 +20,10 @@ use self::packets::Packet;
 use self::socket::Socket;
 pub(super) use self::socket::SocketId;
 use super::engine::Engine;
-use super::environment::ProtocolMetadata;
+use super::environment::Environment;
 use super::link_counters::LinkCounters;
 use crate::plan::{Connections, Plan};
-use crate::protocol::NodeId;
+use crate::protocol::{NodeId, StreamId};
 use crate::record::{ConnectionChange, Detail, RowKind};
 
 /// All connections of a run.
@@ -34,6 +35,12 @@ pub(crate) struct Transport {
     by_node: Vec<SortedSet<SocketId>>,
     /// For each node, the socket on which it sends to each peer.
     current: Vec<SortedMap<NodeId, SocketId>>,
+    /// Whether the protocol opens streams, and sends its other messages as datagrams.
+    pub(super) has_streams: bool,
+    /// The sockets of the streams that processes have open, by node, peer and stream.
+    streams: SortedMap<(NodeId, NodeId, StreamId), SocketId>,
+    /// The ports that accept streams.
+    listening: SortedSet<(NodeId, u16)>,
     /// The number of connection attempts so far.
     attempts: u64,
     /// The packets in the network, by their slot number in `HeldMessages`.
@@ -46,9 +53,10 @@ pub(crate) struct Transport {
 
 impl Transport {
     /// Returns `None` if connections are disabled.
-    pub(super) fn of(plan: &Plan, metadata: &ProtocolMetadata) -> Option<Box<Transport>> {
+    pub(super) fn of(plan: &Plan, env: &Environment) -> Option<Box<Transport>> {
         let (settings, nodes) = (plan.settings().connections, plan.nodes.len());
-        if !settings.enabled.unwrap_or(metadata.uses_connections) {
+        let has_streams = env.uses.is_some_and(|uses| uses.has_streams());
+        if !has_streams && !settings.enabled.unwrap_or(env.metadata.uses_connections) {
             return None;
         }
         Some(Box::new(Transport {
@@ -56,9 +64,12 @@ impl Transport {
             sockets: Vec::new(),
             by_node: vec![SortedSet::new(); nodes],
             current: vec![SortedMap::new(); nodes],
+            has_streams,
+            streams: SortedMap::new(),
+            listening: SortedSet::new(),
             attempts: 0,
             packets: Vec::new(),
-            sent: LinkCounters::new(nodes, metadata.messages.len() + 1),
+            sent: LinkCounters::new(nodes, env.metadata.messages.len() + 1),
             parked: Vec::new(),
         }))
     }
@@ -77,8 +88,24 @@ impl<'a> dyn Engine<'a> + '_ {
         self.try_socket(id).expect("the socket exists")
     }
 
-    fn current_socket(&self, node: NodeId, peer: NodeId) -> Option<SocketId> {
-        self.env().transport.as_ref()?.current[node.index()].get(&peer).copied()
+    /// The socket of a stream or, without one, of the connection that two nodes share.
+    fn current_socket(
+        &self,
+        node: NodeId,
+        peer: NodeId,
+        stream: Option<StreamId>,
+    ) -> Option<SocketId> {
+        let transport = self.env().transport.as_ref()?;
+        match stream {
+            None => transport.current[node.index()].get(&peer).copied(),
+            Some(stream) => transport.streams.get(&(node, peer, stream)).copied(),
+        }
+    }
+
+    /// Whether a process sends its new messages on this socket.
+    fn is_current(&mut self, id: SocketId) -> bool {
+        let Socket { node, peer, stream, .. } = *self.socket(id);
+        self.current_socket(node, peer, stream) == Some(id)
     }
 
     /// The trace row that is the cause of the following rows.

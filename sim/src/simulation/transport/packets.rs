@@ -140,6 +140,8 @@ impl<'a> dyn Engine<'a> + '_ {
         let now = self.now();
         self.set_cause(packet.cause);
         let awaits_boot = !is_up && self.node(host).incarnation() == 0;
+        let accepts =
+            is_up && matches!(packet.payload, Payload::Syn) && self.has_listener(packet.socket);
         let sender = self.try_socket(packet.socket);
         match (packet.payload, sender) {
             (Payload::Reset, _) => return self.reset(packet.socket),
@@ -147,7 +149,7 @@ impl<'a> dyn Engine<'a> + '_ {
             // A script boots nodes one by one, and the receiver has not booted yet. The SYN is sent
             // again when it does.
             (Payload::Syn, _) if awaits_boot => return,
-            (Payload::Syn, Some(sender)) if sender.remote.is_none() && is_up => {
+            (Payload::Syn, Some(sender)) if sender.remote.is_none() && accepts => {
                 return self.accept(packet.socket);
             }
             (_, Some(sender)) => {

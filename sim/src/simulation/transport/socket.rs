@@ -3,7 +3,7 @@
 use rehearsal_core::sorted::SortedMap;
 
 use crate::plan::Connections;
-use crate::protocol::{ConnectionEvent, NodeId};
+use crate::protocol::{ConnectionEvent, NodeId, StreamId};
 use crate::simulation::held_messages::DropClass;
 use crate::simulation::queue::Handle;
 use crate::time::{SimTime, Span};
@@ -44,6 +44,8 @@ pub(super) enum Timeout {
 pub(super) struct Socket {
     pub(super) node: NodeId,
     pub(super) peer: NodeId,
+    /// `None` for the connection that two nodes share.
+    pub(super) stream: Option<StreamId>,
     /// The connection's number in the trace.
     pub(super) number: u64,
     /// The socket's latest trace row.
@@ -86,6 +88,7 @@ impl Socket {
         Socket {
             node,
             peer,
+            stream: None,
             number,
             row: None,
             remote: None,
