@@ -440,6 +440,13 @@ pub trait Protocol: Sized + Debug + 'static {
         Vec::new()
     }
 
+    /// Returns what a node reads in place of a defective record, given the record as it was
+    /// written. Use it to model storage without checksums, such as plain files. By default, the node
+    /// reads [`RecoveredRecord::Torn`] or [`RecoveredRecord::Damaged`].
+    fn salvage(_written: &Self::Record, _defect: Defect) -> Option<Self::Record> {
+        None
+    }
+
     /// Returns a timer that fires at once if a message from this node is dropped because the
     /// receiver is unreachable: the receiver is partitioned, or is down and does not refuse
     /// messages. `kind` and `quote` are as in [`Input::Refused`]. The timer does not fire for
@@ -627,6 +634,18 @@ pub enum RecoveredRecord<R> {
     Torn,
     /// A record that was durable but is now corrupt. The node may have acknowledged its contents.
     Damaged,
+}
+
+/// What is wrong with a record on disk, for [`Protocol::salvage`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Defect {
+    /// A crash interrupted the write.
+    Torn,
+    /// Bit rot or a misdirected write damaged the record permanently.
+    Corrupt,
+    /// A read error hides the record at this boot.
+    Unreadable,
 }
 
 /// A node's status: its current role, such as leader, and its epoch. Unlike [`Role`], it changes

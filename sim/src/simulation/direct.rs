@@ -18,8 +18,8 @@ use crate::history::{CallId, ExportedHistory};
 use crate::invariant::{Evidence, ObservedEvent};
 use crate::plan::Plan;
 use crate::protocol::{
-    self, Boot, Config as _, Kinds, NodeId, NodeStatus, OperationOf, Protocol, Reachability,
-    RecoveredRecord, ReplyOf, Role,
+    self, Boot, Config as _, Defect, Kinds, NodeId, NodeStatus, OperationOf, Protocol,
+    Reachability, RecoveredRecord, ReplyOf, Role,
 };
 use crate::record::ViolationKind;
 use crate::service::{Operation as _, Outcome, Sequential as _, Service};
@@ -191,6 +191,10 @@ impl<P: Protocol> Host<P> for Direct<'_, P> {
 
     fn page_cache(&self, state: &P) -> Vec<P::Record> {
         state.page_cache()
+    }
+
+    fn salvage(&self, written: &P::Record, defect: Defect) -> Option<P::Record> {
+        P::salvage(written, defect)
     }
 
     fn begin_call(

@@ -15,7 +15,7 @@ use crate::check::{Budget, Verdict};
 use crate::effects::{BufferedEffect, Payloads};
 use crate::history::{CallId, ExportedHistory};
 use crate::invariant::{Evidence, ObservedEvent};
-use crate::protocol::{ConnectionEvent, NodeId, NodeStatus, RecoveredRecord, StreamId};
+use crate::protocol::{ConnectionEvent, Defect, NodeId, NodeStatus, RecoveredRecord, StreamId};
 use crate::random::Stream;
 use crate::service::Outcome;
 use crate::time::{LocalTime, SimTime, Span};
@@ -94,6 +94,8 @@ pub(crate) trait Host<P: State> {
 
     /// See [`Protocol::page_cache`](crate::protocol::Protocol::page_cache).
     fn page_cache(&self, state: &P) -> Vec<P::Record>;
+    /// See [`Protocol::salvage`](crate::protocol::Protocol::salvage).
+    fn salvage(&self, written: &P::Record, defect: Defect) -> Option<P::Record>;
 
     /// Builds an operation and adds it to the history. Clients are numbered from 1.
     fn begin_call(

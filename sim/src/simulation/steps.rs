@@ -26,10 +26,12 @@ impl<P: State> Simulation<'_, P> {
     pub(super) fn boot(&mut self, id: NodeId) {
         let node = &mut self.nodes[id.index()];
         assert!(!node.is_up(), "a node that is up does not boot");
-        let survivors = node.disk.read();
+        let mut survivors = node.disk.read();
         let incarnation = node.incarnation;
         self.env.digest(Tag::Boot, u64::from(id.0), incarnation, survivors.len() as u64);
         self.report_read_errors(id, &survivors);
+        let salvage = |written: &P::Record, defect| self.host.salvage(written, defect);
+        self.nodes[id.index()].disk.salvage(&mut survivors, salvage);
         self.trace_boot(id);
         if self.env.is_observed {
             let (detail, clock_error) = match (incarnation, survivors.len() as u64) {

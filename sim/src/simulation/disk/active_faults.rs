@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use super::{Disk, Drive, Write};
 use crate::distribution::Sampler;
-use crate::protocol::RecoveredRecord;
+use crate::protocol::{Defect, RecoveredRecord};
 use crate::random::scale;
 use crate::time::SimTime;
 
@@ -114,8 +114,8 @@ impl<R, H> Disk<R, H> {
         self.faults()?.slow.last().map(|(_, sampler)| &**sampler)
     }
 
-    /// The records that a node reads when it boots.
-    pub(crate) fn read(&self) -> Vec<RecoveredRecord<R>>
+    /// The records that a node would read without read errors.
+    fn cached(&self) -> Vec<RecoveredRecord<R>>
     where
         R: Clone,
     {
@@ -130,6 +130,15 @@ impl<R, H> Disk<R, H> {
                 }
             }
         }
+        read
+    }
+
+    /// The records that a node reads when it boots.
+    pub(crate) fn read(&self) -> Vec<RecoveredRecord<R>>
+    where
+        R: Clone,
+    {
+        let mut read = self.cached();
         for (_, draw) in self.faults().iter().flat_map(|faults| &faults.unreadable) {
             let index = usize::try_from(scale(*draw, read.len() as u64))
                 .expect("the index is within the log");
@@ -138,6 +147,34 @@ impl<R, H> Disk<R, H> {
             }
         }
         read
+    }
+
+    /// Replaces each defective record in `read` with what `salvage` makes of its original contents.
+    #[cold]
+    pub(crate) fn salvage(
+        &self,
+        read: &mut [RecoveredRecord<R>],
+        salvage: impl Fn(&R, Defect) -> Option<R>,
+    ) where
+        R: Clone,
+    {
+        let Some(drive) = &self.0 else { return };
+        let mut cached = None;
+        for (index, record) in read.iter_mut().enumerate() {
+            if matches!(record, RecoveredRecord::Intact(_)) {
+                continue;
+            }
+            let salvaged = match &cached.get_or_insert_with(|| self.cached())[index] {
+                RecoveredRecord::Intact(written) => salvage(written, Defect::Unreadable),
+                _ => {
+                    let latest = drive.defects.iter().rfind(|(at, ..)| *at == index);
+                    latest.and_then(|(_, written, defect)| salvage(written, *defect))
+                }
+            };
+            if let Some(salvaged) = salvaged {
+                *record = RecoveredRecord::Intact(salvaged);
+            }
+        }
     }
 
     /// The number of records in `read` that are unreadable only because of a read error.
@@ -222,21 +259,28 @@ impl<R, H> Drive<R, H> {
         lost
     }
 
-    /// Misdirects the current append if such a fault is pending, and returns whether it did.
+    /// Misdirects the latest append if such a fault is pending.
     ///
     /// The write overwrites another record and leaves its own position unwritten. Both read as
     /// damaged, assuming that checksums cover a record's address (Bairavasundaram et al., *An
     /// Analysis of Data Corruption in the Storage Stack*, USENIX FAST 2008).
     #[inline]
-    pub(super) fn misdirects(&mut self) -> bool {
-        let Some(faults) = &mut self.faults else { return false };
-        let Some(draw) = faults.misdirected.take() else { return false };
-        let index = scale(draw, self.durable.len() as u64);
-        let index = usize::try_from(index).expect("the index is within the log");
-        if let Some(record) = self.durable.get_mut(index) {
-            *record = RecoveredRecord::Damaged;
+    pub(super) fn misdirect_last(&mut self) {
+        let Some(faults) = &mut self.faults else { return };
+        let Some(draw) = faults.misdirected.take() else { return };
+        let last = self.durable.len() - 1;
+        self.damage(
+            usize::try_from(scale(draw, last as u64)).expect("the index is within the log"),
+        );
+        self.damage(last);
+    }
+
+    /// Makes a durable record unreadable.
+    #[cold]
+    pub(super) fn damage(&mut self, index: usize) {
+        let before = std::mem::replace(&mut self.durable[index], RecoveredRecord::Damaged);
+        if let RecoveredRecord::Intact(written) = before {
+            self.defects.push((index, written, Defect::Corrupt));
         }
-        self.durable.push(RecoveredRecord::Damaged);
-        true
     }
 }

@@ -5,7 +5,7 @@ use std::fmt::Debug;
 
 use super::active_faults::ActiveDiskFaults;
 use super::{Activity, Disk, Write};
-use crate::protocol::RecoveredRecord;
+use crate::protocol::{Defect, RecoveredRecord};
 use crate::random::{Probability, Stream, scale};
 use crate::time::SimTime;
 
@@ -52,7 +52,7 @@ pub(crate) trait DynDisk {
     fn lines(&self) -> Vec<String>;
 }
 
-impl<R: Debug, H> DynDisk for Disk<R, H> {
+impl<R: Clone + Debug, H> DynDisk for Disk<R, H> {
     fn faults_mut(&mut self) -> &mut ActiveDiskFaults {
         self.drive().faults()
     }
@@ -99,8 +99,11 @@ impl<R: Debug, H> DynDisk for Disk<R, H> {
             drive.write_next(now);
             outcome.kept += 1;
         }
-        let is_append = matches!(drive.pending.front(), Some((_, Write::Append(_))));
-        if outcome.kept < writes && is_append && torn.hits(rng.next_u64()) {
+        if let Some((_, Write::Append(written))) = drive.pending.front()
+            && outcome.kept < writes
+            && torn.hits(rng.next_u64())
+        {
+            drive.defects.push((drive.durable.len(), written.clone(), Defect::Torn));
             drive.durable.push(RecoveredRecord::Torn);
             outcome.torn = true;
         }
@@ -108,8 +111,8 @@ impl<R: Debug, H> DynDisk for Disk<R, H> {
     }
 
     fn rot(&mut self, index: usize) -> bool {
-        let record = self.0.as_mut().and_then(|drive| drive.durable.get_mut(index));
-        record.map(|record| *record = RecoveredRecord::Damaged).is_some()
+        let drive = self.0.as_mut().filter(|drive| index < drive.durable.len());
+        drive.map(|drive| drive.damage(index)).is_some()
     }
 
     fn rot_some(&mut self, records: u64, rng: &mut Stream) -> u64 {
@@ -122,7 +125,7 @@ impl<R: Debug, H> DynDisk for Disk<R, H> {
             let samples = scale(rng.next_u64(), indices.len() as u64);
             let index = indices
                 .swap_remove(usize::try_from(samples).expect("the index is within the list"));
-            drive.durable[index] = RecoveredRecord::Damaged;
+            drive.damage(index);
             rotten += 1;
         }
         rotten

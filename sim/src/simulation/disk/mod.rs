@@ -16,7 +16,7 @@ use active_faults::ActiveDiskFaults;
 pub(crate) use damage::{CrashOutcome, DynDisk};
 
 use super::littles_law::LittlesLawCheck;
-use crate::protocol::RecoveredRecord;
+use crate::protocol::{Defect, RecoveredRecord};
 use crate::time::SimTime;
 
 /// A write that is submitted to the disk.
@@ -46,6 +46,8 @@ pub(crate) struct Disk<R, H>(Option<Box<Drive<R, H>>>);
 #[derive(Debug)]
 struct Drive<R, H> {
     durable: Vec<RecoveredRecord<R>>,
+    /// The index and original contents of each record that was torn or damaged, oldest first.
+    defects: Vec<(usize, R, Defect)>,
     /// The writes that are not durable yet, with their submission times.
     pending: VecDeque<(SimTime, Write<R>)>,
     /// The number of writes submitted since the last crash.
@@ -145,6 +147,7 @@ impl<R, H> Default for Drive<R, H> {
     fn default() -> Drive<R, H> {
         Drive {
             durable: Vec::new(),
+            defects: Vec::new(),
             pending: VecDeque::new(),
             submitted: 0,
             synced: 0,
@@ -195,8 +198,10 @@ impl<R, H> Drive<R, H> {
         let (since, write) = self.pending.pop_front().expect("a sync covers pending writes");
         self.littles_law.leave(now, since);
         match write {
-            Write::Append(_) if self.misdirects() => {}
-            Write::Append(record) => self.durable.push(RecoveredRecord::Intact(record)),
+            Write::Append(record) => {
+                self.durable.push(RecoveredRecord::Intact(record));
+                self.misdirect_last();
+            }
             Write::Truncate { keep } => self.durable.truncate(keep),
             Write::Rewrite(records) => {
                 self.durable = records.into_iter().map(RecoveredRecord::Intact).collect();

@@ -251,3 +251,24 @@ fn a_misdirected_write_damages_two_records() {
         "there was no other record to overwrite"
     );
 }
+
+#[test]
+fn salvage_gets_the_original_of_each_defective_record() {
+    let mut disk = with(&[1, 2, 3]);
+    disk.rot(1);
+    disk.faults_mut().begin_read_error(0, 0);
+    disk.submit_write(SimTime(2), Write::Append(4));
+    disk.begin_sync();
+    disk.persist_prefix(SimTime(3), Probability::NEVER, Probability::ALWAYS, &mut rng(1));
+    disk.crash(SimTime(3));
+    let mut read = disk.read();
+    disk.salvage(&mut read, |_, _| None);
+    assert_eq!(read, disk.read());
+    disk.salvage(&mut read, |written, defect| match defect {
+        Defect::Unreadable => Some(written + 10),
+        Defect::Corrupt => Some(written + 20),
+        Defect::Torn => Some(written + 30),
+    });
+    assert_eq!(read, [11, 22, 3, 34].map(RecoveredRecord::Intact));
+    assert!(disk.is_damaged(), "the disk still counts against the damage budget");
+}

@@ -19,7 +19,7 @@ use crate::effects::{BufferedEffect, map_reply};
 use crate::history::CallId;
 use crate::invariant::ObservedEvent;
 use crate::plan::Plan;
-use crate::protocol::{Kinds as _, NodeId, NodeStatus, Protocol, RecoveredRecord};
+use crate::protocol::{Defect, Kinds as _, NodeId, NodeStatus, Protocol, RecoveredRecord};
 use crate::service::{Operation as _, Outcome};
 use crate::time::SimTime;
 
@@ -143,6 +143,10 @@ impl<P: Protocol> Host<Erased> for Adapter<'_, P> {
             records.push(Rc::new(record));
         }
         records
+    }
+
+    fn salvage(&self, written: &Rc<dyn Value>, defect: Defect) -> Option<Rc<dyn Value>> {
+        Some(Rc::new(P::salvage(borrow(&**written), defect)?))
     }
 
     fn begin_call(
