@@ -191,6 +191,8 @@ pub(crate) enum SeriesUpdate {
         name: &'static str,
         begins: bool,
     },
+    /// A line for the trace, in place of the component's name. It updates no series.
+    Log,
 }
 
 /// A buffered effect. If `held` is set, it is applied only once all earlier writes are durable.
@@ -488,6 +490,13 @@ impl<'a, P: Protocol> Effects<'a, P> {
             let told = SeriesUpdate::Part { nanos: *nanos, total: total.take() };
             self.record(Effect::Tell { of: label.clone(), told }, false);
         }
+    }
+
+    /// Adds a line to the trace, even if the step then panics. Unlike an event, it does not affect
+    /// the digest. Unstable.
+    #[doc(hidden)]
+    pub fn log(&mut self, line: Arc<str>) {
+        self.record(Effect::Tell { of: line, told: SeriesUpdate::Log }, false);
     }
 
     fn send_to_others(&mut self, role: P::Role, body: P::Message, held: bool) {

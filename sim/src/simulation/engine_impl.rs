@@ -353,6 +353,9 @@ impl<'a, P: State> Engine<'a> for Simulation<'a, P> {
     }
 
     fn take_panic_context(&mut self) -> Option<(NodeId, StepCause)> {
+        if let Some((id, _)) = self.current_step {
+            self.trace_logs(id);
+        }
         self.buffer.clear();
         self.current_step.take()
     }

@@ -9,7 +9,7 @@ use super::dense_map::DenseMap;
 use super::host::State;
 use super::step_recorder::Recorder;
 use super::{Simulation, StepCause};
-use crate::effects::{BufferedEffect, Effect};
+use crate::effects::{BufferedEffect, Effect, SeriesUpdate};
 use crate::protocol::{Kinds as _, NodeId};
 use crate::record::{Countdown, Detail, RowKind};
 use crate::view::{PackedFields, View};
@@ -79,9 +79,21 @@ impl<P: State> Simulation<'_, P> {
                 _ => {}
             }
         }
+        self.trace_logs(id);
         // A script prints views only on request.
         if !self.env.is_scripted {
             self.trace_view(id, step_cause);
+        }
+    }
+
+    /// Traces the lines that the current step has logged.
+    #[cold]
+    #[inline(never)]
+    pub(super) fn trace_logs(&mut self, id: NodeId) {
+        for recorded in &self.buffer {
+            if let Effect::Tell { of: line, told: SeriesUpdate::Log } = &recorded.effect {
+                self.env.trace(RowKind::Note, Some(id), Detail::Plain, line);
+            }
         }
     }
 
