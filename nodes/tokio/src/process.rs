@@ -1,0 +1,253 @@
+//! Runs an [`App`] as a protocol of the engine.
+//!
+//! Each input is one step: the node's runtime receives it and runs until all its tasks wait. Their
+//! packets, writes and replies then become effects, and one timer stands for all of tokio's.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::panic::resume_unwind;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use rehearsal_sim::assessment::{Assessment, JobStatus};
+use rehearsal_sim::authoring::{ClientServer, NoEvent};
+use rehearsal_sim::bug::NoBugs;
+use rehearsal_sim::effects::Effects;
+use rehearsal_sim::invariant::Invariant;
+use rehearsal_sim::protocol::{Boot, ConnectionEvent, Input, NodeId, NodeStatus, Protocol};
+use rehearsal_sim::service::{Operation, Service};
+use rehearsal_sim::time::Span;
+use rehearsal_sim::uses::{Feature, Uses};
+use rehearsal_tokio_overrides::Clocks;
+
+use crate::app::{App, Node};
+use crate::calls::Calls;
+use crate::event_loop::EventLoop;
+use crate::host::{Engine, Host, Output, Timer, lock};
+use crate::session::{Session, Verbosity};
+use crate::{fs, net};
+
+pub(crate) struct Process<A: App> {
+    event_loop: EventLoop,
+    host: Host,
+    /// Present on clients.
+    calls: Option<Calls<A::Service>>,
+    /// The deadline of [`Timer::Wake`].
+    wake_at: Option<u64>,
+    status: NodeStatus,
+}
+
+impl<A: App> Engine for Process<A> {}
+
+impl<A: App> Protocol for Process<A> {
+    const NAME: &'static str = A::NAME;
+    const SUMMARY: &'static str = "A tokio program.";
+    const INVARIANTS: &'static [Invariant<NoEvent>] = &[];
+    const METRICS: &'static [&'static str] = A::METRICS;
+    const RANKS: &'static [&'static str] = A::ROLES;
+    const USES_CONNECTIONS: bool = true;
+    type Bug = NoBugs;
+    type Config = A::Config;
+    type Role = ClientServer;
+    type Service = A::Service;
+    type Message = net::Frame;
+    type Timer = Timer;
+    type Record = fs::Record;
+    type Event = NoEvent;
+
+    fn boot(boot: Boot<'_, Self>, fx: &mut Effects<'_, Self>) -> Self {
+        let count = |role| fx.all(role).map(|_| 1).sum::<u32>();
+        let (servers, clients) = (count(ClientServer::Server), count(ClientServer::Client));
+        let host = Host::new(net::Net::boot(servers, clients, fx), fs::Fs::boot(boot.disk, fx));
+        let (me, is_client) = (fx.me(), boot.role == ClientServer::Client);
+        let (prefix, index) = if is_client { ("client", me.0 - servers) } else { ("n", me.0) };
+        let node = Node {
+            host: host.clone(),
+            config: Arc::new(fx.config().clone()),
+            roles: A::ROLES,
+            name: format!("{prefix}{}", index + 1),
+            index: index as usize,
+            servers,
+            incarnation: fx.incarnation(),
+        };
+        let calls = is_client.then(Calls::new);
+        let for_main = calls.clone();
+        let main = async move {
+            match for_main {
+                Some(calls) => run_client::<A>(me, node, calls).await,
+                None => run_server::<A>(node).await,
+            }
+        };
+        let event_loop = EventLoop::new(&host, clocks(fx), (fx.pick(u64::MAX), A::PREEMPT), main);
+        let mut process =
+            Process { event_loop, host, calls, wake_at: None, status: NodeStatus::NONE };
+        process.turn(fx, |_, _| {});
+        process
+    }
+
+    fn step(&mut self, input: Input<Self>, fx: &mut Effects<'_, Self>) {
+        match input {
+            Input::Message { from, body } => {
+                self.turn(fx, |host, fx| host.net().receive(from, body, fx));
+            }
+            Input::Refused { to, kind, quote } => {
+                self.turn(fx, |host, fx| host.net().refused(to, kind, quote, fx));
+            }
+            Input::Timer(Timer::Wake) => {
+                self.wake_at = None;
+                self.turn(fx, |_, _| {});
+            }
+            Input::Timer(Timer::Net(id)) => self.turn(fx, |host, fx| host.net().timer(id, fx)),
+            Input::Timer(Timer::Disk(id)) => self.turn(fx, |host, fx| host.fs().timer(id, fx)),
+            Input::WriteFailed { lost } => {
+                self.turn(fx, |host, fx| host.fs().write_failed(lost, fx));
+            }
+            Input::Call { id, operation } => {
+                let calls = self.calls.clone().expect("only clients receive calls");
+                self.turn(fx, |_, _| calls.push(id, operation));
+            }
+        }
+    }
+
+    fn connection(&mut self, peer: NodeId, event: ConnectionEvent, fx: &mut Effects<'_, Self>) {
+        self.turn(fx, |host, fx| host.net().connection(peer, event, fx));
+    }
+
+    fn stop(&mut self, fx: &mut Effects<'_, Self>) {
+        match self.host.sigterm().get().cloned() {
+            Some(signal) => self.turn(fx, |_, _| _ = signal.send_replace(true)),
+            None => fx.exit("SIGTERM"),
+        }
+    }
+
+    fn page_cache(&self) -> Vec<fs::Record> {
+        self.host.fs().page_cache()
+    }
+
+    fn standing(&self) -> NodeStatus {
+        self.status
+    }
+
+    fn uses(_: &A::Config) -> Option<Uses> {
+        let features = [Feature::WallClock, Feature::Keys, Feature::RequestSize];
+        let uses = features.into_iter().fold(Uses::default(), Uses::with).linux_tcp();
+        let uses = uses.on(Feature::Disk, &[ClientServer::Server]);
+        let hint = "list \"leader\" in `App::ROLES`, and report it with `Node::set_status`";
+        Some(match A::ROLES.contains(&"leader") {
+            true => uses.leader(&["leader"]),
+            false => uses.hint(Feature::Leader, hint),
+        })
+    }
+
+    fn assess(_: &A::Config, run: &mut Assessment) {
+        let session = Session::current();
+        lock(&session.warnings).iter().for_each(|text| run.warn(text));
+        // Without a workload, the clients' functions are the run's job.
+        let clients = lock(&session.clients);
+        if !has_workload::<A>() && !clients.is_empty() {
+            let has_finished = clients.values().all(|has_finished| *has_finished);
+            run.job(if has_finished { JobStatus::Finished } else { JobStatus::Unfinished });
+        }
+    }
+}
+
+impl<A: App> Process<A> {
+    /// Delivers an input, runs the tasks, and turns their output into effects.
+    fn turn(
+        &mut self,
+        fx: &mut Effects<'_, Self>,
+        deliver: impl FnOnce(&Host, &mut Effects<'_, Self>),
+    ) {
+        let (host, mut deliver) = (&self.host, Some(deliver));
+        let sleep = self.event_loop.step(clocks(fx), &mut || {
+            deliver.take().into_iter().for_each(|deliver| deliver(host, fx));
+        });
+        let exit = self.host.take_output().and_then(|output| self.apply(output, fx));
+        self.host.fs().flush(fx);
+        self.host.net().flush(fx);
+        for (id, outcome) in self.calls.iter().flat_map(Calls::take_outcomes) {
+            fx.reply(id, outcome);
+        }
+        self.set_wake_timer(sleep, fx);
+        if let Some(reason) = exit {
+            fx.exit(reason);
+        }
+    }
+
+    /// Applies everything but the exit, whose reason it returns.
+    fn apply(&mut self, output: Output, fx: &mut Effects<'_, Self>) -> Option<&'static str> {
+        output.logs.into_iter().for_each(|line| fx.log(line.into()));
+        if let Some(description) = output.panic {
+            resume_unwind(Box::new(description));
+        }
+        output.counts.into_iter().for_each(|(name, by)| fx.count(name, by));
+        self.status = output.status.unwrap_or(self.status);
+        output.exit
+    }
+
+    fn set_wake_timer(&mut self, sleep: Option<Duration>, fx: &mut Effects<'_, Self>) {
+        let sleep = sleep.map(|sleep| u64::try_from(sleep.as_nanos()).unwrap_or(u64::MAX));
+        let wake_at = sleep.map(|sleep| fx.now().0.saturating_add(sleep));
+        if std::mem::replace(&mut self.wake_at, wake_at) != wake_at {
+            match sleep {
+                Some(sleep) => fx.arm(Timer::Wake, Span(sleep)),
+                None => fx.disarm(Timer::Wake),
+            }
+        }
+    }
+}
+
+impl<A: App> fmt::Debug for Process<A> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(A::NAME)
+    }
+}
+
+fn clocks<P: Protocol>(fx: &Effects<'_, P>) -> Clocks {
+    Clocks { monotonic: fx.now().0, wall: fx.wall().0 }
+}
+
+fn has_workload<A: App>() -> bool {
+    !<A::Service as Service>::Operation::KINDS.is_empty()
+}
+
+async fn run_server<A: App>(node: Node<A::Config>) {
+    let host = node.host.clone();
+    let reason = match A::server(node).await {
+        Ok(()) => "`App::server` returned",
+        Err(error) => intern(format!("`App::server` failed: {error}")),
+    };
+    host.report(|output| output.exit = Some(reason));
+}
+
+/// Runs a client until it returns `Ok`. After an error it starts again, like a client of Jepsen.
+async fn run_client<A: App>(me: NodeId, node: Node<A::Config>, calls: Calls<A::Service>) {
+    let session = Session::current();
+    lock(&session.clients).insert(me, false);
+    let mut taken = 0;
+    while let Err(error) = A::client(node.clone(), calls.clone()).await {
+        let message = format!("`App::client` failed: {error}");
+        if !has_workload::<A>() {
+            return node.host.fail(message);
+        }
+        if session.verbosity > Verbosity::Quiet {
+            node.host.report(|output| output.logs.push(message));
+        }
+        if std::mem::replace(&mut taken, calls.taken()) == taken {
+            // The client could not even connect. The delay keeps a closed loop from spinning.
+            tokio::time::sleep(Duration::from_millis(1)).await;
+            calls.fail_waiting();
+        }
+        calls.wait().await;
+    }
+    lock(&session.clients).insert(me, true);
+}
+
+/// Returns a static copy of `text`, as the engine requires of exit reasons.
+fn intern(text: String) -> &'static str {
+    static TEXTS: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
+    let mut texts = lock(&TEXTS);
+    let text = texts.get(text.as_str()).copied().unwrap_or_else(|| text.leak());
+    texts.insert(text);
+    text
+}

@@ -1,0 +1,70 @@
+//! Compares two runs of one seed, and names the likely source of a difference.
+
+use rehearsal_experiments::determinism;
+use rehearsal_sim::divergence::Divergence;
+use rehearsal_sim::plan::RunOptions;
+use rehearsal_sim::record::Record;
+
+use crate::session::{FOREIGN_THREAD, Verbosity};
+
+/// One seed in this many runs twice.
+const INTERVAL: u64 = 16;
+/// The number of trace rows searched for the first difference.
+const ROWS: usize = 200_000;
+
+const THREAD: &str = "a thread that the program or a library started, which woke a task. Use \
+    `tokio::spawn` or `spawn_blocking`";
+const PLATFORM: &str = "`HashMap` order, `rand`, `Instant` or `SystemTime`, which are controlled \
+    only on 64-bit Linux with glibc";
+const ONCE: &str = "a static that is initialized on first use, such as a `LazyLock`, because later \
+    runs agree. Initialize it before the test";
+const GLOBAL: &str = "state outside the simulation: a static counter or cache, a task ID, \
+    `futures::select!`, a hasher seeded by addresses (ahash, foldhash), a thread or `std::fs`";
+
+/// Whether a seed is repeated. It depends only on the seed, so that every kind of campaign repeats
+/// some runs, and a saved counterexample is repeated again. Both `0..n` and `1..n` include one.
+pub(crate) fn is_due(seed: u64) -> bool {
+    seed % INTERVAL == 1
+}
+
+/// Adds a violation to `record` if `again` differs. `run` repeats the run to locate the difference.
+pub(crate) fn compare(
+    record: &mut Record,
+    again: &Record,
+    run: &dyn Fn(&RunOptions, Verbosity) -> Record,
+) {
+    if Divergence::between(record, again).is_none() {
+        return;
+    }
+    let options = RunOptions { trace_rows: ROWS, ..RunOptions::QUIET };
+    let [mut third, fourth] = [(); 2].map(|()| run(&options, Verbosity::Polls));
+    let agree = Divergence::between(&third, &fourth).is_none();
+    let has_thread = |run: &Record| run.head.warnings().iter().any(|it| it.text == FOREIGN_THREAD);
+    let source = if [&*record, again, &third, &fourth].into_iter().any(has_thread) {
+        THREAD
+    } else if !rehearsal_tokio_overrides::SUPPORTED {
+        PLATFORM
+    } else if agree {
+        ONCE
+    } else {
+        GLOBAL
+    };
+    // Other violations of such a run could not be reproduced.
+    record.head.violations.clear();
+    if agree {
+        determinism::compare(record, again);
+    } else {
+        determinism::compare(&mut third, &fourth);
+        record.head.violations.extend(third.head.violations.pop());
+        record.head.verdict = third.head.verdict;
+    }
+    for violation in &mut record.head.violations {
+        violation.message += &format!(". The likely source is {source}.");
+        violation.citation = "docs/guides/tokio.md, Determinism".to_owned();
+        if let Some(explanation) = &mut violation.explanation {
+            explanation.sentence.clone_from(&violation.message);
+        }
+    }
+    // Tell the caller not to compare this run with another.
+    record.head.metrics.insert("host_dependent".into(), 1);
+}
