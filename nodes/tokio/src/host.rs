@@ -18,9 +18,14 @@ pub(crate) enum Timer {
     /// The next deadline of tokio's timers.
     Wake,
     Net(u64),
-    Disk(u64),
+    /// The file syncs up to this serial number have completed.
+    Synced(u64),
+    /// The file system's journal is due.
+    Commit,
+    /// The data of the file with this inode number is due.
+    Writeback(usize),
 }
-kinds!(Timer { Wake, Net, Disk });
+kinds!(Timer { Wake, Net, Synced, Commit, Writeback });
 
 /// The protocol of any [`App`](crate::App).
 pub(crate) trait Engine:

@@ -14,7 +14,7 @@ use rehearsal_sim::authoring::{ClientServer, NoEvent};
 use rehearsal_sim::bug::NoBugs;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::invariant::Invariant;
-use rehearsal_sim::protocol::{Boot, ConnectionEvent, Input, NodeId, NodeStatus, Protocol};
+use rehearsal_sim::protocol::{Boot, ConnectionEvent, Defect, Input, NodeId, NodeStatus, Protocol};
 use rehearsal_sim::service::{Operation, Service};
 use rehearsal_sim::time::Span;
 use rehearsal_sim::uses::{Feature, Uses};
@@ -98,9 +98,13 @@ impl<A: App> Protocol for Process<A> {
                 self.turn(fx, |_, _| {});
             }
             Input::Timer(Timer::Net(id)) => self.turn(fx, |host, fx| host.net().timer(id, fx)),
-            Input::Timer(Timer::Disk(id)) => self.turn(fx, |host, fx| host.fs().timer(id, fx)),
+            Input::Timer(Timer::Synced(id)) => self.turn(fx, |host, _| host.fs().synced(id)),
+            Input::Timer(Timer::Commit) => self.turn(fx, |host, _| host.fs().commit_is_due()),
+            Input::Timer(Timer::Writeback(ino)) => {
+                self.turn(fx, |host, _| host.fs().writeback_is_due(ino));
+            }
             Input::WriteFailed { lost } => {
-                self.turn(fx, |host, fx| host.fs().write_failed(lost, fx));
+                self.turn(fx, |host, _| host.fs().write_failed(lost));
             }
             Input::Call { id, operation } => {
                 let calls = self.calls.clone().expect("only clients receive calls");
@@ -122,6 +126,10 @@ impl<A: App> Protocol for Process<A> {
 
     fn page_cache(&self) -> Vec<fs::Record> {
         self.host.fs().page_cache()
+    }
+
+    fn salvage(written: &fs::Record, defect: Defect) -> Option<fs::Record> {
+        Some(written.with_defect(defect))
     }
 
     fn standing(&self) -> NodeStatus {
