@@ -17,7 +17,8 @@ use crate::{fs, net};
 pub(crate) enum Timer {
     /// The next deadline of tokio's timers.
     Wake,
-    Net(u64),
+    /// The arrival of what the node has sent to itself.
+    Loopback,
     /// The file syncs up to this serial number have completed.
     Synced(u64),
     /// The file system's journal is due.
@@ -25,7 +26,7 @@ pub(crate) enum Timer {
     /// The data of the file with this inode number is due.
     Writeback(usize),
 }
-kinds!(Timer { Wake, Net, Synced, Commit, Writeback });
+kinds!(Timer { Wake, Loopback, Synced, Commit, Writeback });
 
 /// The protocol of any [`App`](crate::App).
 pub(crate) trait Engine:

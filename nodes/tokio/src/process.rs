@@ -14,7 +14,9 @@ use rehearsal_sim::authoring::{ClientServer, NoEvent};
 use rehearsal_sim::bug::NoBugs;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::invariant::Invariant;
-use rehearsal_sim::protocol::{Boot, ConnectionEvent, Defect, Input, NodeId, NodeStatus, Protocol};
+use rehearsal_sim::protocol::{
+    Boot, ConnectionEvent, Defect, Input, NodeId, NodeStatus, Protocol, StreamId,
+};
 use rehearsal_sim::service::{Operation, Service};
 use rehearsal_sim::time::Span;
 use rehearsal_sim::uses::{Feature, Uses};
@@ -90,14 +92,14 @@ impl<A: App> Protocol for Process<A> {
             Input::Message { from, body } => {
                 self.turn(fx, |host, fx| host.net().receive(from, body, fx));
             }
-            Input::Refused { to, kind, quote } => {
-                self.turn(fx, |host, fx| host.net().refused(to, kind, quote, fx));
-            }
+            Input::Refused { quote, .. } => self.turn(fx, |host, _| host.net().refused(quote)),
             Input::Timer(Timer::Wake) => {
                 self.wake_at = None;
                 self.turn(fx, |_, _| {});
             }
-            Input::Timer(Timer::Net(id)) => self.turn(fx, |host, fx| host.net().timer(id, fx)),
+            Input::Timer(Timer::Loopback) => {
+                self.turn(fx, |host, fx| host.net().deliver_loopback(fx));
+            }
             Input::Timer(Timer::Synced(id)) => self.turn(fx, |host, _| host.fs().synced(id)),
             Input::Timer(Timer::Commit) => self.turn(fx, |host, _| host.fs().commit_is_due()),
             Input::Timer(Timer::Writeback(ino)) => {
@@ -113,8 +115,14 @@ impl<A: App> Protocol for Process<A> {
         }
     }
 
-    fn connection(&mut self, peer: NodeId, event: ConnectionEvent, fx: &mut Effects<'_, Self>) {
-        self.turn(fx, |host, fx| host.net().connection(peer, event, fx));
+    fn stream_event(
+        &mut self,
+        peer: NodeId,
+        stream: StreamId,
+        event: ConnectionEvent,
+        fx: &mut Effects<'_, Self>,
+    ) {
+        self.turn(fx, |host, _| host.net().stream_event(peer, stream, event));
     }
 
     fn stop(&mut self, fx: &mut Effects<'_, Self>) {
@@ -138,7 +146,7 @@ impl<A: App> Protocol for Process<A> {
 
     fn uses(_: &A::Config) -> Option<Uses> {
         let features = [Feature::WallClock, Feature::Keys, Feature::RequestSize];
-        let uses = features.into_iter().fold(Uses::default(), Uses::with).linux_tcp();
+        let uses = features.into_iter().fold(Uses::default(), Uses::with).linux_tcp().streams();
         let uses = uses.on(Feature::Disk, &[ClientServer::Server]);
         let hint = "list \"leader\" in `App::ROLES`, and report it with `Node::set_status`";
         Some(match A::ROLES.contains(&"leader") {

@@ -1,40 +1,31 @@
-//! Sockets.
-#![allow(unused)]
-use crate::host::Engine;
-use rehearsal_sim::{
-    effects::Effects,
-    protocol::{ConnectionEvent, NodeId},
-};
-#[derive(Clone, Debug)]
-pub(crate) struct Frame;
-rehearsal_sim::message!(Frame);
-pub(crate) struct Net;
-impl Net {
-    pub(crate) fn boot<P: Engine>(servers: u32, clients: u32, fx: &mut Effects<'_, P>) -> Net {
-        Net
-    }
-    pub(crate) fn receive<P: Engine>(
-        &mut self,
-        from: NodeId,
-        frame: Frame,
-        fx: &mut Effects<'_, P>,
-    ) {
-    }
-    pub(crate) fn refused<P: Engine>(
-        &mut self,
-        to: NodeId,
-        kind: usize,
-        quote: u64,
-        fx: &mut Effects<'_, P>,
-    ) {
-    }
-    pub(crate) fn connection<P: Engine>(
-        &mut self,
-        peer: NodeId,
-        event: ConnectionEvent,
-        fx: &mut Effects<'_, P>,
-    ) {
-    }
-    pub(crate) fn timer<P: Engine>(&mut self, id: u64, fx: &mut Effects<'_, P>) {}
-    pub(crate) fn flush<P: Engine>(&mut self, fx: &mut Effects<'_, P>) {}
-}
+//! Simulated counterparts of the types in `tokio::net`.
+//!
+//! Servers are named `n1`, `n2`, ... and clients `client1`, `client2`, .... In that order, they
+//! have the addresses `10.0.0.1`, `10.0.0.2`, .... Listen on `0.0.0.0`: as on a real host, other
+//! nodes cannot reach a socket that is bound to `127.0.0.1`.
+//!
+//! Results and error kinds are those of Linux. `docs/guides/tokio-sockets.md` lists the
+//! differences.
+
+mod address;
+mod connection;
+#[cfg(feature = "hyper")]
+mod connector;
+mod frame;
+mod mailbox;
+#[cfg(any(feature = "axum", feature = "tonic"))]
+mod servers;
+mod stack;
+pub mod tcp;
+mod udp;
+mod waiters;
+
+pub use self::address::{ToSocketAddrs, lookup_host};
+#[cfg(feature = "hyper")]
+pub use self::connector::Connector;
+pub(crate) use self::frame::Frame;
+pub(crate) use self::stack::Net;
+pub use self::tcp::listener::TcpListener;
+pub use self::tcp::socket::TcpSocket;
+pub use self::tcp::stream::TcpStream;
+pub use self::udp::UdpSocket;

@@ -1,0 +1,5 @@
+//! Tests of the sockets.
+
+#[cfg(target_os = "linux")]
+mod conformance;
+mod faults;
