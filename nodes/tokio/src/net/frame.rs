@@ -7,7 +7,7 @@ use rehearsal_sim::kinds;
 use rehearsal_sim::protocol::{Message, StreamId};
 use rehearsal_sim::simulation::Digest;
 
-/// The number of payload bytes that a trace shows.
+/// The number of characters of a payload that a trace shows.
 const PREVIEW: usize = 80;
 
 #[derive(Clone)]
@@ -69,17 +69,22 @@ impl Message for Frame {
 
 impl fmt::Debug for Frame {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let payload = self.payload();
-        let (length, text) = (payload.len(), payload[..payload.len().min(PREVIEW)].escape_ascii());
-        let more = if length > PREVIEW { "..." } else { "" };
+        let (length, mut text) = (self.payload().len(), String::new());
+        for byte in self.payload() {
+            if text.len() >= PREVIEW {
+                text += "...";
+                break;
+            }
+            text.extend(byte.escape_ascii().map(char::from));
+        }
         match self {
-            Frame::Data(..) => write!(f, "Data \"{text}{more}\" | {length} B,")?,
+            Frame::Data(..) => write!(f, "Data \"{text}\" | {length} B,")?,
             Frame::Fin(_) => f.write_str("Fin |")?,
             Frame::Window(_, bytes) => write!(f, "Window +{bytes} B |")?,
             Frame::Unreachable(port) => write!(f, "Unreachable | for port {port}")?,
             Frame::Datagram(Datagram { from, to, .. }) => {
                 let (from, to) = (from.port(), to.port());
-                write!(f, "Datagram \"{text}{more}\" | {length} B, port {from} to {to}")?;
+                write!(f, "Datagram \"{text}\" | {length} B, port {from} to {to}")?;
             }
         }
         let Some(stream) = self.stream() else { return Ok(()) };

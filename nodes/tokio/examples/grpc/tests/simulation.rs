@@ -44,6 +44,7 @@ impl App for Register {
 fn scenario(fault: &str) -> String {
     format!(
         r#"
+        protocol = "register"
         duration = "5s"
         network = {{ latency = {{ uniform = {{ from = "1ms", to = "5ms" }} }}, loss = 0.01 }}
         workload = {{ rate = "30/s", stop = "4s" }}
@@ -55,12 +56,16 @@ fn scenario(fault: &str) -> String {
 
 #[test]
 fn survives_a_partition() {
-    check(&scenario("isolate = 'n1', for = '1500ms'"), 0..10, &[entry::<Register>()]);
+    check(
+        &scenario("partition = [['n1'], ['client1', 'client2']], for = '1500ms'"),
+        0..10,
+        &[entry::<Register>()],
+    );
 }
 
 #[test]
 fn loses_its_value_in_a_crash() {
     let crash = scenario("crash = 'n1', restart_after = '100ms'");
     let failure = try_check(&crash, 0..10, &[entry::<Register>()]).unwrap_err();
-    assert!(failure.contains("not linearizable"), "{failure}");
+    assert!(failure.contains("violated: linearizable"), "{failure}");
 }

@@ -1,5 +1,5 @@
-//! Shows that retrying a `PUT` is unsafe, although it is idempotent. The first attempt can arrive
-//! late, on the connection that the client abandoned, and overwrite a newer value.
+//! Shows that retrying a `PUT` is unsafe, although it is idempotent. Both attempts can take
+//! effect, in either order, and the later one overwrites what another client wrote in between.
 
 use std::io;
 use std::time::Duration;
@@ -38,6 +38,7 @@ impl<const RETRIES: bool> App for Register<RETRIES> {
 }
 
 const PACKET_LOSS: &str = r#"
+protocol = "register"
 duration = "3s"
 network = { latency = { uniform = { from = "1ms", to = "5ms" } }, loss = 0.03 }
 workload = { rate = "60/s", stop = "2s" }
@@ -52,7 +53,7 @@ fn is_linearizable_without_retries() {
 }
 
 #[test]
-fn a_retry_overtakes_the_first_attempt() {
+fn a_retried_write_overwrites_a_newer_value() {
     let failure = try_check(PACKET_LOSS, 0..10, &[entry::<Register<true>>()]).unwrap_err();
-    assert!(failure.contains("not linearizable"), "{failure}");
+    assert!(failure.contains("violated: linearizable"), "{failure}");
 }

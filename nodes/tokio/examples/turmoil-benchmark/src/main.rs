@@ -61,7 +61,8 @@ impl App for Benchmark {
 fn under_rehearsal(Case { traffic, nodes, latency_ms, seconds }: Case) {
     *TRAFFIC.lock().unwrap() = traffic;
     let scenario = format!(
-        "duration = '{seconds}s'\ncluster.servers = {nodes}\nnetwork.latency = '{latency_ms}ms'"
+        "protocol = 'benchmark'\nduration = '{seconds}s'\n\
+         cluster.servers = {nodes}\nnetwork.latency = '{latency_ms}ms'"
     );
     let head = run::<Benchmark>(&scenario, 1).head;
     assert!(head.violations.is_empty(), "{:?}", head.violations);

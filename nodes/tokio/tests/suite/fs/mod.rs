@@ -53,7 +53,9 @@ fn restart(fault: &str, at: &str) -> String {
 
 /// A scenario in which a sync takes 10 ms.
 fn scenario(disk: &str, faults: &str) -> String {
-    format!("protocol = 'program'\nduration = '60s'\n[disk]\nsync_latency = '10ms'\n{disk}\n{faults}")
+    format!(
+        "protocol = 'program'\nduration = '60s'\n[disk]\nsync_latency = '10ms'\n{disk}\n{faults}"
+    )
 }
 
 async fn sync(path: &str) -> std::io::Result<()> {

@@ -58,8 +58,10 @@ fn results_and_error_kinds_match_those_of_linux() {
         assert!(expected.iter().any(|line| line.contains(error)), "no case causes {error}");
     }
     for (servers, seed) in [(1, 1), (1, 2), (2, 1), (2, 2), (2, 3)] {
-        let record =
-            run::<Parties>(&format!("duration = '60s'\ncluster.servers = {servers}"), seed);
+        let record = run::<Parties>(
+            &format!("protocol = 'parties'\nduration = '60s'\ncluster.servers = {servers}"),
+            seed,
+        );
         assert!(record.head.violations.is_empty(), "{:?}", record.head.violations);
         let observed = by_party(std::mem::take(&mut *OBSERVED.lock().unwrap()).concat());
         let differences: Vec<_> = expected.iter().zip(&observed).filter(|(a, b)| a != b).collect();

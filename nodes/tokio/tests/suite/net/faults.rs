@@ -32,7 +32,11 @@ macro_rules! case {
                 }
             }
             for seed in 1..=3 {
-                let head = run::<Case>(&format!("duration = '1000s'\n{}", $scenario), seed).head;
+                let head = run::<Case>(
+                    &format!("protocol = 'case'\nduration = '1000s'\n{}", $scenario),
+                    seed,
+                )
+                .head;
                 assert!(head.violations.is_empty(), "{:?}", head.violations);
                 assert_eq!(head.metrics.get("finished"), Some(&1));
             }
@@ -119,7 +123,7 @@ case!(
 
 case!(
     a_partition_causes_timeouts,
-    "network = { connect_timeout = '2s', user_timeout = '5s' }\n[[fault]]\nat = '10ms'\nisolate = 'n1'",
+    "network = { connect_timeout = '2s', user_timeout = '5s' }\n[[fault]]\nat = '10ms'\nisolate = 'client1'",
     server: echo("0.0.0.0:80"),
     client: async {
         let mut stream = TcpStream::connect("n1:80").await?;
@@ -134,7 +138,7 @@ case!(
 
 case!(
     a_new_connection_overtakes_an_old_one,
-    "[[fault]]\nat = '10ms'\nisolate = 'n1'\nfor = '20ms'",
+    "[[fault]]\nat = '10ms'\nisolate = 'client1'\nfor = '20ms'",
     server: echo("0.0.0.0:80"),
     client: async {
         let mut old = TcpStream::connect("n1:80").await?;

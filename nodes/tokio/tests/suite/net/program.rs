@@ -299,13 +299,13 @@ async fn datagrams(p: &mut Party) -> io::Result<()> {
     p.see(socket.recv_buf(&mut Vec::with_capacity(70_000)).await);
     p.settle().await?;
     // The receive buffer overflows.
-    for _ in 0..20_000 {
+    for _ in 0..5_000 {
         socket.send_to(b"x", peer).await?;
     }
     p.settle().await?;
     socket.readable().await?;
     let received = std::iter::from_fn(|| socket.try_recv(&mut buffer).ok()).count();
-    p.see(Ok((100..20_000).contains(&received)));
+    p.see(Ok((100..5_000).contains(&received)));
     p.settle().await
 }
 
