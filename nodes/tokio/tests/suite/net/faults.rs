@@ -123,7 +123,7 @@ case!(
 
 case!(
     a_partition_causes_timeouts,
-    "network = { connect_timeout = '2s', user_timeout = '5s' }\n[[fault]]\nat = '10ms'\nisolate = 'client1'",
+    "network = { connect_timeout = '2s', user_timeout = '5s' }\n[[fault]]\nat = '10ms'\npartition = [['n1'], ['client1']]",
     server: echo("0.0.0.0:80"),
     client: async {
         let mut stream = TcpStream::connect("n1:80").await?;
@@ -138,7 +138,7 @@ case!(
 
 case!(
     a_new_connection_overtakes_an_old_one,
-    "[[fault]]\nat = '10ms'\nisolate = 'client1'\nfor = '20ms'",
+    "[[fault]]\nat = '10ms'\npartition = [['n1'], ['client1']]\nfor = '20ms'",
     server: echo("0.0.0.0:80"),
     client: async {
         let mut old = TcpStream::connect("n1:80").await?;
@@ -166,6 +166,24 @@ case!(bytes_arrive_intact_in_pieces_over_a_bad_network, BAD_NETWORK, server: ech
     received.truncate(first);
     reader.read_to_end(&mut received).await?;
     assert!(received == sent);
+    Ok(())
+});
+
+/// Writes 100 single bytes at once.
+async fn write_bytes() -> io::Result<()> {
+    let (mut stream, _) = TcpListener::bind("0.0.0.0:80").await?.accept().await?;
+    for byte in 0..100 {
+        stream.write_u8(byte).await?;
+    }
+    std::future::pending().await
+}
+
+case!(some_writes_are_merged, "", server: write_bytes(), client: async {
+    let (mut stream, mut sizes) = (TcpStream::connect("n1:80").await?, Vec::new());
+    while sizes.iter().sum::<usize>() < 100 {
+        sizes.push(stream.read(&mut [0; 100]).await?);
+    }
+    assert!((20..80).contains(&sizes.len()), "{sizes:?}");
     Ok(())
 });
 

@@ -3,3 +3,4 @@
 #[cfg(target_os = "linux")]
 mod conformance;
 mod faults;
+mod random_use;
