@@ -19,9 +19,9 @@ pub(crate) fn beside(file: &Path, text: &str, catalog: &[rehearsal_sim::catalog:
     match crate::property::load_case(text, catalog) {
         Ok((entry, mut plan, seed)) => {
             let name = file.display().to_string();
-            let call = crate::reproduce::Source::File(&name).call(seed, None);
-            plan.scenario = name;
+            plan.scenario.clone_from(&name);
             let record = (entry.run)(&plan, seed, &rehearsal_sim::plan::RunOptions::TRACED);
+            let call = crate::reproduce::Source::File(&name).call(&record.head, None);
             save(&file.with_extension("html"), &record, &call)
         }
         Err(why) => format!("\nCould not write the replay: {why}\n"),

@@ -229,7 +229,7 @@ fn check_seeds(
             // Write an HTML replay only if shrinking is enabled. That excludes `try_check`, which a
             // generator such as proptest may call for many failing cases.
             if search.is_some() {
-                failure += &page::in_build_folder(&traced, &source.call(seed, point));
+                failure += &page::in_build_folder(&traced, &source.call(head, point));
             }
             return Err(failure + &reproduce());
         }

@@ -54,7 +54,7 @@ fn replay(request: &Request<'_>, seed: Option<u64>, catalog: &[Entry]) -> Record
             eprintln!("inconclusive: {}{reasons}", property::name(head));
         }
         RunVerdict::Fail => {
-            let call = Source::File(request.source).call(head.seed, request.point);
+            let call = Source::File(request.source).call(head, request.point);
             let page = page::in_build_folder(&record, &call);
             panic!("{}{page}", property::describe(head, &record));
         }

@@ -30,11 +30,15 @@ impl Source<'_> {
     }
 
     /// The Rust expression that replays a run, at a matrix point if there is one.
-    pub(crate) fn call(self, seed: u64, point: Option<u32>) -> String {
-        let file = self.file();
+    pub(crate) fn call(self, head: &RunSummary, point: Option<u32>) -> String {
+        let (file, seed) = (self.file(), head.seed);
+        let (module, catalog) = match head.harness() {
+            Some((module, entry)) => (module, format!("&[{entry}]")),
+            None => ("rehearsal", "catalog".to_owned()),
+        };
         match point {
-            None => format!("rehearsal::replay_file({file:?}, {seed}, catalog)"),
-            Some(point) => format!("rehearsal::replay_point({file:?}, {point}, {seed}, catalog)"),
+            None => format!("{module}::replay_file({file:?}, {seed}, {catalog})"),
+            Some(point) => format!("{module}::replay_point({file:?}, {point}, {seed}, {catalog})"),
         }
     }
 
@@ -44,14 +48,18 @@ impl Source<'_> {
         let is_random = head.violations.iter().any(|one| one.kind == ViolationKind::Nondeterminism);
         let mut text = "\nreproduce: ".to_owned();
         // Cargo runs a test in its package's folder.
-        if cfg!(feature = "full") && Path::new("src/main.rs").is_file() {
+        let is_protocol = head.harness().is_none();
+        if cfg!(feature = "full") && is_protocol && Path::new("src/main.rs").is_file() {
             let twice = if is_random { " --twice" } else { "" };
             let point = point.map(|number| format!(" --point {number}")).unwrap_or_default();
             let file = path_argument(self.file());
             text += &format!("{COMMAND} {file} --seed {}{point}{twice}\n       or: ", head.seed);
         }
-        text += &self.call(head.seed, point);
-        text += "\n           with a catalog such as &[CatalogEntry::of::<YourProtocol>()]\n";
+        text += &self.call(head, point);
+        text += "\n";
+        if is_protocol {
+            text += "           with a catalog such as &[CatalogEntry::of::<YourProtocol>()]\n";
+        }
         if is_random {
             text += "           Call it twice and compare the runs.\n";
         }

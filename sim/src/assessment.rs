@@ -1,6 +1,6 @@
 //! Lets a protocol add metrics and warnings to the verdict when a run ends.
 
-use crate::record::{Metrics, Warning};
+use crate::record::{EvidenceWriter, Metrics, Warning};
 use crate::time::Span;
 
 /// The results of a finished run, which [`Protocol::assess`](crate::protocol::Protocol::assess) can
@@ -134,6 +134,13 @@ impl Assessment {
     /// the result lists that check as `reply delivery`.
     pub fn accepts_any_reply(&mut self) {
         self.checked_as("linearizable", "reply delivery");
+    }
+
+    /// Names the module that exports `replay_file`, and the Rust expression for the catalog entry,
+    /// if they are not the usual ones. A failed test prints them. Unstable.
+    #[doc(hidden)]
+    pub fn harness(&mut self, module: &str, entry: &str) {
+        EvidenceWriter(&mut self.metrics).harness(module, entry);
     }
 
     pub(crate) fn why_unchecked(&self, name: &str) -> Option<&'static str> {

@@ -84,6 +84,10 @@ impl Coverage {
                 self.missed_roles.retain(|missed| *missed != role.plural);
             }
         }
+        // The message kinds of a harness are its own packets, which the program need not all use.
+        if record.head.harness().is_some() {
+            self.missed_messages.clear();
+        }
         for row in record.trace.rows() {
             let kind = match row.kind {
                 RowKind::Deliver => Some(row.message().0),

@@ -10,7 +10,7 @@ use proptest::test_runner::{Config, RngAlgorithm, TestCaseError, TestError, Test
 use rehearsal_scenarios::control::{Control, is_same_failure};
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::Plan;
-use rehearsal_sim::record::{Record, Violation};
+use rehearsal_sim::record::{Record, Violation, ViolationKind};
 
 use super::coverage::Coverage;
 use super::failure::TestFailure;
@@ -196,12 +196,19 @@ struct Counterexample {
 }
 
 impl Counterexample {
+    /// Shrinking a nondeterministic scenario would end at one that fails only sometimes.
+    fn is_repeatable(&self) -> bool {
+        self.violation.kind != ViolationKind::Nondeterminism
+    }
+
     /// Adopts a smaller scenario if it has the same failure, and returns whether it did. With a
     /// planted bug, its control run (without the bug) must show at least as clearly that the bug is
     /// the cause.
     fn shrink_to(&mut self, case: &dyn Generated, catalog: &[Entry]) -> bool {
-        let Some(runs_left) = self.runs_left.checked_sub(1) else { return false };
-        self.runs_left = runs_left;
+        if self.runs_left == 0 || !self.is_repeatable() {
+            return false;
+        }
+        self.runs_left -= 1;
         let text = case.text();
         match Run::of(&text, catalog, false).map(|run| run.case) {
             Ok(CaseOutcome::Violated(violation, control))
@@ -217,10 +224,11 @@ impl Counterexample {
     /// Minimizes the scenario further with the scenario shrinker, and builds the test's failure
     /// from the result.
     fn minimize(self, cases: u32, catalog: &[Entry]) -> TestFailure {
-        let property = self.violation.property;
+        let (property, is_repeatable) = (&self.violation.property, self.is_repeatable());
         let seed = property::load_case(&self.text, catalog).map_or(0, |(.., seed)| seed);
-        let text = match crate::shrink(&self.text, seed, catalog, property::BUDGET) {
-            Ok(small) if small.violation.property == property => small.text,
+        let shrink = || crate::shrink(&self.text, seed, catalog, property::BUDGET);
+        let text = match is_repeatable.then(shrink) {
+            Some(Ok(small)) if small.violation.property == *property => small.text,
             _ => self.text,
         };
         let run = Run::of(&text, catalog, false).ok();
@@ -229,7 +237,8 @@ impl Counterexample {
                 "{property} was violated, but not when the scenario ran again:\n\n{text}"
             ));
         };
-        let message = format!("generated scenario {cases} failed and was minimized.\n\n{failure}");
+        let minimized = if is_repeatable { " and was minimized" } else { "" };
+        let message = format!("generated scenario {cases} failed{minimized}.\n\n{failure}");
         let mut failure = TestFailure::violated(message, &run.record.head, text, None);
         failure.case = Some(cases);
         failure

@@ -153,6 +153,10 @@ impl EvidenceWriter<'_> {
         self.put("figure|", metric, label, index);
     }
 
+    pub(crate) fn harness(&mut self, module: &str, entry: &str) {
+        self.put("harness|", module, entry, 0);
+    }
+
     fn put(&mut self, kind: &str, subject: &str, text: &str, count: u64) {
         let key = [PREFIX, kind, subject, "|", text].concat();
         self.0.insert(key.into(), i64::try_from(count).unwrap_or(i64::MAX));
@@ -230,6 +234,12 @@ impl RunSummary {
         let undecided = self.expectations.iter().filter(|one| one.holds.is_none()).count() as u64;
         self.verdict == RunVerdict::Inconclusive
             && self.stored("missed_faults|").any(|(.., count)| count == undecided)
+    }
+
+    /// The arguments of [`Assessment::harness`](crate::assessment::Assessment::harness), if any.
+    #[doc(hidden)]
+    pub fn harness(&self) -> Option<(&str, &str)> {
+        self.stored("harness|").next().map(|(module, entry, _)| (module, entry))
     }
 
     /// The properties that were violated as the scenario expects.

@@ -354,6 +354,7 @@ impl<'a, P: State> Engine<'a> for Simulation<'a, P> {
 
     fn take_panic_context(&mut self) -> Option<(NodeId, StepCause)> {
         if let Some((id, _)) = self.current_step {
+            self.host.take_effects(&mut self.buffer);
             self.trace_logs(id);
         }
         self.buffer.clear();

@@ -77,6 +77,9 @@ pub(crate) trait Host<P: State> {
     fn checker(&self) -> &dyn Checker;
     fn checker_mut(&mut self) -> &mut dyn Checker;
 
+    /// Moves the effects of a step that panicked to `out`, unless the step wrote them there.
+    fn take_effects(&mut self, _out: &mut Vec<BufferedEffect<P>>) {}
+
     fn boot(
         &mut self,
         disk: &[RecoveredRecord<P::Record>],

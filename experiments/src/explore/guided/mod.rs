@@ -7,7 +7,7 @@ use std::sync::Arc;
 use rehearsal_scenarios::{Loaded, SearchSpace};
 use rehearsal_sim::observe::ObservedRun;
 use rehearsal_sim::plan::RunOptions;
-use rehearsal_sim::record::{Check, CheckStatus, RunSummary, RunVerdict};
+use rehearsal_sim::record::{Check, CheckStatus, RunSummary, RunVerdict, ViolationKind};
 
 use self::space::Setups;
 use super::engine::{Candidate, Observed, SEEDS, Search, Setup, Trial};
@@ -113,7 +113,11 @@ fn run(
         let plan = SearchSpace(loaded).reload(&scenario);
         let plan = plan.map_err(|report| exec::invalid_swarm(seed, &report))?;
         let watch = RunOptions { check_budget: options.check_budget, ..RunOptions::TRACED };
-        let record = exec::run(&loaded.entry, &plan, seed, &watch)?;
+        let mut record = exec::run(&loaded.entry, &plan, seed, &watch)?;
+        // A single run cannot show nondeterminism.
+        if head.violations.iter().any(|one| one.kind == ViolationKind::Nondeterminism) {
+            record.head.clone_from(head);
+        }
         if record.head.verdict != RunVerdict::Fail {
             return Err(Failure::new(
                 format!("a violation of {} did not reproduce", head.violations[0].property),

@@ -15,7 +15,7 @@ use super::environment::Environment;
 use super::host::{Checker, Context, Host, Input, Liveness, States};
 use super::setup::{Build, environment_of};
 use super::workload::NextOperation;
-use crate::effects::{BufferedEffect, map_reply};
+use crate::effects::{BufferedEffect, Effect, map_reply};
 use crate::history::CallId;
 use crate::invariant::ObservedEvent;
 use crate::plan::Plan;
@@ -85,6 +85,12 @@ impl<P: Protocol> Host<Erased> for Adapter<'_, P> {
 
     fn checker_mut(&mut self) -> &mut dyn Checker {
         &mut self.direct
+    }
+
+    fn take_effects(&mut self, out: &mut Vec<BufferedEffect<Erased>>) {
+        // Only log lines are needed. Boxing the rest could call protocol code that panics again.
+        self.buffer.retain(|buffered| matches!(buffered.effect, Effect::Tell { .. }));
+        self.box_effects(out);
     }
 
     fn boot(
