@@ -60,7 +60,10 @@ impl BlockingPool {
 
     /// Starts the thread. Its first gate precedes the queue, so nothing needs to wait for it.
     pub(crate) fn start(&mut self, runtime: &Handle) {
+        // With the real clocks, this does not count as a thread that the program started.
+        let clocks = set_clocks(None);
         runtime.spawn_blocking(|| {});
+        set_clocks(clocks);
         self.own_tasks = 1;
     }
 

@@ -12,7 +12,7 @@ use rehearsal_sim::script::ScriptDriver;
 
 use crate::app::App;
 use crate::process::Process;
-use crate::session::{Verbosity, isolate};
+use crate::session::{Session, Verbosity, isolate};
 use crate::{logs, repeat};
 
 /// Returns a program's catalog entry, for `Scenarios::new`, `check_file` and the other experiments.
@@ -27,13 +27,16 @@ pub const fn entry<A: App>() -> Entry {
 }
 
 /// Runs a scenario, given as text, once and without a trace. Returns the record, whether or not the
-/// run passed.
+/// run passed. The scenario may omit `protocol`.
 ///
 /// # Panics
 /// If the scenario is invalid.
 #[track_caller]
 pub fn run<A: App>(scenario: &str, seed: u64) -> Record {
-    let loaded = load_text(scenario.as_bytes(), &Request::of("the scenario"), &[entry::<A>()]);
+    let has_protocol = scenario.lines().any(|line| line.trim_start().starts_with("protocol"));
+    let set = Vec::from_iter((!has_protocol).then(|| format!("protocol={:?}", A::NAME)));
+    let request = Request { set: &set, ..Request::of("the scenario") };
+    let loaded = load_text(scenario.as_bytes(), &request, &[entry::<A>()]);
     let record = loaded.and_then(|loaded| {
         Ok(once::<A>(&*loaded.plan_for(seed)?, seed, &RunOptions::QUIET, Verbosity::Quiet))
     });
@@ -55,20 +58,25 @@ fn roles<A: App>() -> Vec<RoleInfo> {
 }
 
 fn once<A: App>(plan: &Plan, seed: u64, options: &RunOptions, verbosity: Verbosity) -> Record {
-    isolate(seed, verbosity, || (const { engine::<A>().run })(plan, seed, options))
+    isolate(seed, verbosity, || {
+        let mut record = (const { engine::<A>().run })(plan, seed, options);
+        Session::current().annotate(&mut record.head.violations);
+        record
+    })
 }
 
 fn checked<A: App>(plan: &Plan, seed: u64, options: &RunOptions) -> Record {
-    let is_traced = ![0, RunOptions::CHECKSUM_ROWS].contains(&options.trace_rows);
-    if is_traced {
-        let record = once::<A>(plan, seed, options, Verbosity::Logs);
+    let run = |options: &RunOptions, verbosity| once::<A>(plan, seed, options, verbosity);
+    // An experiment asks for a checksum when it is about to compare two runs itself.
+    let is_compared = options.trace_rows == RunOptions::CHECKSUM_ROWS;
+    // Only a replay or a report has plots. It runs exactly once.
+    if options.is_drawn && !is_compared {
+        let record = run(options, Verbosity::Logs);
         logs::print(&record);
         return record;
     }
-    let run = |options: &RunOptions, verbosity| once::<A>(plan, seed, options, verbosity);
     let mut record = run(options, Verbosity::Quiet);
-    // An experiment asks for a checksum when it is about to compare two runs itself.
-    if repeat::is_due(seed) || options.trace_rows == RunOptions::CHECKSUM_ROWS {
+    if repeat::is_due(seed) || is_compared {
         repeat::compare(&mut record, &run(options, Verbosity::Quiet), &run);
     }
     record

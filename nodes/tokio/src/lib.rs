@@ -39,6 +39,7 @@ mod event_loop;
 pub mod fs;
 mod host;
 mod logs;
+mod map_service;
 pub mod net;
 mod panics;
 mod preempt;
@@ -49,8 +50,12 @@ mod session;
 pub use app::{App, Node};
 pub use calls::{Call, Calls};
 pub use entry::{entry, run};
+pub use map_service::{MapOp, MapService};
 /// The rest of the simulator: guided search, shrinking, scenario loading and the engine's types.
 pub use rehearsal_experiments as experiments;
+pub use rehearsal_experiments::{replay_file, replay_point};
+// Not in the prelude, where they would shadow crates with the same names.
+pub use rehearsal_sim::authoring::{append_log, kv, set};
 
 /// What most tests need.
 pub mod prelude {
@@ -59,12 +64,12 @@ pub mod prelude {
     pub use rehearsal_sim::authoring::{
         AppendLogService, CounterOp, CounterReply, CounterService, KeyValueService, Keyed,
         NoService, QueueOp, QueueReply, QueueService, ReadWrite, RegisterReply, RegisterService,
-        SetService, append_log, kv, set,
+        SetService,
     };
     pub use rehearsal_sim::protocol::{self, NoConfig};
     pub use rehearsal_sim::record::RunVerdict;
     pub use rehearsal_sim::service::Outcome;
     pub use rehearsal_sim::time::Span;
 
-    pub use crate::{App, Call, Calls, Node, entry, run};
+    pub use crate::{App, Call, Calls, MapOp, MapService, Node, entry, run};
 }

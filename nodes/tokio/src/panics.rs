@@ -25,9 +25,10 @@ pub(crate) fn install_hook() {
                            `Node::terminated`";
             }
             let location = info.location().map(|at| format!(" (at {at})")).unwrap_or_default();
+            let is_first = !host.has_ended();
             host.fail(format!("{message}{location}"));
             // A search can panic in hundreds of runs, so only a traced one prints a backtrace.
-            if crate::logs::is_traced() {
+            if is_first && crate::logs::is_traced() {
                 let backtrace = Backtrace::capture();
                 if backtrace.status() == BacktraceStatus::Captured {
                     eprintln!("{info}\n{backtrace}");

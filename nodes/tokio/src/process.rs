@@ -20,13 +20,13 @@ use rehearsal_sim::protocol::{
 use rehearsal_sim::service::{Operation, Service};
 use rehearsal_sim::time::Span;
 use rehearsal_sim::uses::{Feature, Uses};
-use rehearsal_tokio_overrides::Clocks;
+use rehearsal_tokio_overrides::{Clocks, has_started_thread};
 
 use crate::app::{App, Node};
 use crate::calls::Calls;
 use crate::event_loop::EventLoop;
 use crate::host::{Engine, Host, Output, Timer, lock};
-use crate::session::{Session, Verbosity};
+use crate::session::{FOREIGN_THREAD, Session, Verbosity};
 use crate::{fs, net};
 
 pub(crate) struct Process<A: App> {
@@ -156,7 +156,11 @@ impl<A: App> Protocol for Process<A> {
     }
 
     fn assess(_: &A::Config, run: &mut Assessment) {
+        run.harness("rehearsal_tokio", &format!("entry::<{}>()", short_type_name::<A>()));
         let session = Session::current();
+        if has_started_thread() {
+            session.warn(FOREIGN_THREAD);
+        }
         lock(&session.warnings).iter().for_each(|text| run.warn(text));
         // Without a workload, the clients' functions are the run's job.
         let clients = lock(&session.clients);
@@ -221,6 +225,13 @@ impl<A: App> fmt::Debug for Process<A> {
 
 fn clocks<P: Protocol>(fx: &Effects<'_, P>) -> Clocks {
     Clocks { monotonic: fx.now().0, wall: fx.wall().0 }
+}
+
+/// The name of a type without its module.
+fn short_type_name<T>() -> &'static str {
+    let name = std::any::type_name::<T>();
+    let path = name.split('<').next().unwrap_or(name);
+    &name[path.rfind(':').map_or(0, |colon| colon + 1)..]
 }
 
 fn has_workload<A: App>() -> bool {

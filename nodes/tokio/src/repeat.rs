@@ -12,14 +12,14 @@ const INTERVAL: u64 = 16;
 /// The number of trace rows searched for the first difference.
 const ROWS: usize = 200_000;
 
-const THREAD: &str = "a thread that the program or a library started, which woke a task. Use \
+const THREAD: &str = "a thread that the program or a library started. Use \
     `tokio::spawn` or `spawn_blocking`";
 const PLATFORM: &str = "`HashMap` order, `rand`, `Instant` or `SystemTime`, which are controlled \
-    only on 64-bit Linux with glibc";
+    only on Linux with glibc";
 const ONCE: &str = "a static that is initialized on first use, such as a `LazyLock`, because later \
     runs agree. Initialize it before the test";
 const GLOBAL: &str = "state outside the simulation: a static counter or cache, a task ID, \
-    `futures::select!`, a hasher seeded by addresses (ahash, foldhash), a thread or `std::fs`";
+    `futures::select!`, a hasher seeded by addresses (ahash, foldhash) or `std::fs`";
 
 /// Whether a seed is repeated. It depends only on the seed, so that every kind of campaign repeats
 /// some runs, and a saved counterexample is repeated again. Both `0..n` and `1..n` include one.
@@ -33,7 +33,7 @@ pub(crate) fn compare(
     again: &Record,
     run: &dyn Fn(&RunOptions, Verbosity) -> Record,
 ) {
-    if Divergence::between(record, again).is_none() {
+    if record.head == again.head {
         return;
     }
     let options = RunOptions { trace_rows: ROWS, ..RunOptions::QUIET };

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::record::Violation;
 use tracing_core::Dispatch;
 
 use crate::host::lock;
@@ -13,10 +14,8 @@ use crate::{logs, panics};
 
 /// Large enough for the futures of an unoptimized build.
 const STACK_BYTES: usize = 16 << 20;
-/// The number of distinct warnings that a run keeps.
-const MAX_WARNINGS: usize = 4;
 
-pub(crate) const FOREIGN_THREAD: &str = "a thread outside the simulation woke a task";
+pub(crate) const FOREIGN_THREAD: &str = "the program uses a thread, which is not simulated";
 
 /// What a run adds to its trace.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -32,7 +31,7 @@ pub(crate) struct Session {
     pub(crate) subscriber: Dispatch,
     /// For each client that has started, whether its latest process has finished.
     pub(crate) clients: Mutex<BTreeMap<NodeId, bool>>,
-    pub(crate) warnings: Mutex<BTreeSet<String>>,
+    pub(crate) warnings: Mutex<BTreeSet<&'static str>>,
 }
 
 thread_local! {
@@ -45,10 +44,14 @@ impl Session {
     }
 
     /// Adds a warning to the run's record.
-    pub(crate) fn warn(&self, text: &str) {
-        let mut warnings = lock(&self.warnings);
-        if warnings.len() < MAX_WARNINGS || text == FOREIGN_THREAD {
-            warnings.insert(text.to_owned());
+    pub(crate) fn warn(&self, text: &'static str) {
+        lock(&self.warnings).insert(text);
+    }
+
+    /// Adds the warnings to each violation, because a failed test prints only those.
+    pub(crate) fn annotate(&self, violations: &mut [Violation]) {
+        for text in lock(&self.warnings).iter() {
+            violations.iter_mut().for_each(|it| it.message += &format!("\nwarning: {text}"));
         }
     }
 }

@@ -1,9 +1,9 @@
 //! Replaces the clocks and the entropy of threads that opt in. An internal crate of
 //! `rehearsal-tokio`, with no stable API.
 //!
-//! The executable defines the C functions `clock_gettime` and `getrandom`, which takes precedence
-//! over the C library. std's clocks, `HashMap` and the `getrandom` crate call them. On threads that
-//! have not opted in, they make the system call.
+//! The executable defines the C functions `clock_gettime`, `getrandom` and `syscall`, which takes
+//! precedence over the C library. std's clocks, `HashMap` and the `getrandom` crate call them. On
+//! threads that have not opted in, they make the system call. `pthread_create` is only observed.
 
 use std::cell::Cell;
 
@@ -11,6 +11,7 @@ use std::cell::Cell;
 pub const SUPPORTED: bool = cfg!(all(
     target_os = "linux",
     target_env = "gnu",
+    any(target_arch = "x86_64", target_arch = "aarch64"),
     target_pointer_width = "64",
     not(target_feature = "crt-static")
 ));
@@ -28,6 +29,7 @@ pub struct Clocks {
 thread_local! {
     static CLOCKS: Cell<Option<Clocks>> = const { Cell::new(None) };
     static ENTROPY: Cell<Option<u64>> = const { Cell::new(None) };
+    static HAS_STARTED_THREAD: Cell<bool> = const { Cell::new(false) };
 }
 
 /// Sets this thread's clocks, or restores the real ones. Returns the previous setting.
@@ -39,6 +41,11 @@ pub fn set_clocks(clocks: Option<Clocks>) -> Option<Clocks> {
 /// Derives this thread's entropy from `seed`, until the thread ends. It is then predictable.
 pub fn seed_entropy(seed: u64) {
     ENTROPY.set(Some(seed));
+}
+
+/// Whether this thread has started another one while its clocks were set.
+pub fn has_started_thread() -> bool {
+    HAS_STARTED_THREAD.get()
 }
 
 /// Advances a SplitMix64 generator and returns its next number.
@@ -53,54 +60,12 @@ pub fn split_mix(state: &mut u64) -> u64 {
 #[cfg(all(
     target_os = "linux",
     target_env = "gnu",
+    any(target_arch = "x86_64", target_arch = "aarch64"),
     target_pointer_width = "64",
     not(target_feature = "crt-static")
 ))]
-#[allow(unsafe_code, reason = "defines two functions of the C library")]
-#[allow(clippy::cast_possible_truncation, reason = "`syscall` widens each result to a `long`")]
-mod linux {
-    use libc::{c_int, c_uint, clockid_t, timespec};
-
-    use super::{CLOCKS, ENTROPY, split_mix};
-
-    /// # Safety
-    /// `out` must be valid for `len` bytes of writes.
-    #[unsafe(no_mangle)]
-    unsafe extern "C" fn getrandom(out: *mut u8, len: usize, flags: c_uint) -> isize {
-        let Some(mut state) = ENTROPY.get() else {
-            // SAFETY: the system call has the same contract as this function.
-            return unsafe { libc::syscall(libc::SYS_getrandom, out, len, flags) } as isize;
-        };
-        for offset in 0..len {
-            // SAFETY: the offset is less than `len`.
-            unsafe { out.add(offset).write(split_mix(&mut state) as u8) };
-        }
-        ENTROPY.set(Some(state));
-        len as isize
-    }
-
-    /// # Safety
-    /// `out` must be valid for writes.
-    #[unsafe(no_mangle)]
-    unsafe extern "C" fn clock_gettime(clock: clockid_t, out: *mut timespec) -> c_int {
-        let nanos = match (CLOCKS.get(), clock) {
-            (Some(clocks), libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE) => clocks.wall,
-            (
-                Some(clocks),
-                libc::CLOCK_MONOTONIC
-                | libc::CLOCK_MONOTONIC_COARSE
-                | libc::CLOCK_MONOTONIC_RAW
-                | libc::CLOCK_BOOTTIME,
-            ) => clocks.monotonic,
-            // SAFETY: the system call has the same contract as this function.
-            _ => return unsafe { libc::syscall(libc::SYS_clock_gettime, clock, out) } as c_int,
-        };
-        let (seconds, nanos) = (nanos / 1_000_000_000, nanos % 1_000_000_000);
-        // SAFETY: the caller guarantees that `out` is valid.
-        unsafe { out.write(timespec { tv_sec: seconds as i64, tv_nsec: nanos as i64 }) };
-        0
-    }
-}
+#[allow(unsafe_code, reason = "defines functions of the C library")]
+mod linux;
 
 #[cfg(test)]
 mod tests {
@@ -126,6 +91,31 @@ mod tests {
     }
 
     #[test]
+    fn every_version_of_the_getrandom_crate_is_seeded() {
+        let bytes = |seed: Option<u64>| {
+            let thread = thread::spawn(move || {
+                seed.into_iter().for_each(seed_entropy);
+                let mut bytes = [[0; 8]; 2];
+                getrandom_02::getrandom(&mut bytes[0]).unwrap();
+                getrandom::fill(&mut bytes[1]).unwrap();
+                bytes
+            });
+            thread.join().unwrap()
+        };
+        assert_eq!(bytes(Some(1)) == bytes(Some(1)), SUPPORTED);
+        let (one, other) = (bytes(None), bytes(None));
+        assert!(one[0] != other[0] && one[1] != other[1]);
+    }
+
+    #[test]
+    fn other_system_calls_keep_their_errors() {
+        // std reports a timeout only if the `futex` call sets `errno` to `ETIMEDOUT`.
+        let (lock, condition) = (std::sync::Mutex::new(()), std::sync::Condvar::new());
+        let wait = condition.wait_timeout(lock.lock().unwrap(), Duration::from_millis(1));
+        assert!(wait.unwrap().1.timed_out());
+    }
+
+    #[test]
     fn clocks_are_replaced_on_one_thread_until_restored() {
         let is_real = || SystemTime::now() > UNIX_EPOCH + Duration::from_secs(1_000_000);
         set_clocks(Some(Clocks { monotonic: 5, wall: 7 }));
@@ -133,7 +123,9 @@ mod tests {
         set_clocks(Some(Clocks { monotonic: 3_000_000_005, wall: 7 }));
         assert_eq!(start.elapsed() == Duration::from_secs(3), SUPPORTED);
         assert_eq!(SystemTime::now() == UNIX_EPOCH + Duration::from_nanos(7), SUPPORTED);
+        assert!(!has_started_thread());
         assert!(thread::spawn(is_real).join().unwrap());
+        assert_eq!(has_started_thread(), SUPPORTED);
         set_clocks(None);
         assert!(is_real());
     }

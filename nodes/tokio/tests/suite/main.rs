@@ -2,3 +2,4 @@
 
 mod fs;
 mod net;
+mod runtime;

@@ -1,0 +1,120 @@
+//! Panics, logs, and the errors for common mistakes.
+
+use std::io;
+
+use rehearsal_tokio::experiments::sim::record::RowKind;
+use rehearsal_tokio::prelude::*;
+use tokio::task::spawn_blocking;
+use tokio::time::sleep;
+use tracing::Instrument as _;
+
+use super::{Any, Record, Settings, millis, scenario, traced};
+
+#[track_caller]
+fn violation<F: Future<Output = io::Result<()>> + 'static>(
+    main: fn(Node<Settings>) -> F,
+) -> String {
+    let violations = run::<Any>(&scenario("duration = '1s'", main), 1).head.violations;
+    assert_eq!(violations[0].property, "panicked");
+    violations[0].message.clone()
+}
+
+/// The time in milliseconds, the node and the text of each log line.
+fn logs(record: &Record) -> Vec<String> {
+    let rows = record.trace.rows().filter(|row| row.kind == RowKind::Note).map(|row| row.to_row());
+    rows.map(|row| format!("{} {} {}", row.at_ns / 1_000_000, row.node.unwrap(), row.text))
+        .collect()
+}
+
+#[test]
+fn a_panic_in_any_task_is_a_violation_with_its_location() {
+    fn fail() {
+        panic!("broken at line {}", line!());
+    }
+    let messages = [
+        violation(|_| async {
+            fail();
+            Ok(())
+        }),
+        violation(|_| async {
+            tokio::spawn(async { fail() });
+            std::future::pending().await
+        }),
+        violation(|_| async {
+            spawn_blocking(fail);
+            std::future::pending().await
+        }),
+    ];
+    for message in messages {
+        let line = message.split("broken at line ").nth(1).unwrap().split(' ').next().unwrap();
+        assert!(message.starts_with("n1 panicked"), "{message}");
+        assert!(message.contains(&format!("(at {}:{line}:", file!())), "{message}");
+    }
+}
+
+#[test]
+fn real_sockets_and_files_name_their_replacement() {
+    let socket =
+        violation(|_| async { tokio::net::UdpSocket::bind("127.0.0.1:0").await.map(drop) });
+    assert!(socket.contains("`rehearsal_tokio::net`"), "{socket}");
+    let file = violation(|_| async { tokio::fs::read("Cargo.toml").await.map(drop) });
+    assert!(file.contains("`rehearsal_tokio::fs`"), "{file}");
+    let role = violation(|node| async move {
+        node.set_status("primary", 1);
+        Ok(())
+    });
+    assert!(role.contains("add the role \"primary\" to `App::ROLES`"), "{role}");
+}
+
+#[test]
+#[ignore = "waits for ten seconds"]
+fn a_deadlocked_blocking_task_is_reported() {
+    let message = violation(|_| async {
+        let (sender, receiver) = tokio::sync::oneshot::channel();
+        let task = spawn_blocking(|| receiver.blocking_recv());
+        sleep(millis(1)).await;
+        _ = sender.send(());
+        task.await?.map_err(io::Error::other)
+    });
+    assert!(message.contains("`spawn_blocking` task ran for 10s"), "{message}");
+}
+
+#[test]
+fn logs_have_their_node_and_time_and_leave_the_digest_unchanged() {
+    let scenario = scenario("duration = '1s'\ncluster.servers = 2", |node| async move {
+        let work = async {
+            sleep(millis(10 * node.index() as u64 + 10)).await;
+            tracing::info!(target: "app", term = 3, "elected");
+            tracing::debug!("hidden by default");
+        };
+        work.instrument(tracing::info_span!("raft", id = node.index())).await;
+        spawn_blocking(|| tracing::warn!(target: "app", "slow")).await?;
+        Ok(())
+    });
+    let record = traced(&scenario, 1);
+    let expected = [
+        "10 0 INFO app: elected term=3, in raft id=0",
+        "10 0 WARN app: slow",
+        "20 1 INFO app: elected term=3, in raft id=1",
+        "20 1 WARN app: slow",
+    ];
+    assert_eq!(logs(&record), expected);
+    assert_eq!(record.head.digest, run::<Any>(&scenario, 1).head.digest);
+}
+
+#[test]
+fn logs_survive_the_panic_that_follows_them() {
+    let scenario = scenario("duration = '1s'", |_| async {
+        tracing::error!(target: "app", "last words");
+        panic!("gone")
+    });
+    assert_eq!(logs(&traced(&scenario, 1)), ["0 0 ERROR app: last words"]);
+}
+
+#[test]
+fn a_server_that_fails_exits_with_its_error() {
+    let scenario = scenario("duration = '1s'", |_| async { Err(io::Error::other("bad log")) });
+    let record = traced(&scenario, 1);
+    assert_eq!(record.head.metrics["exits"], 1);
+    assert!(record.trace.rows().any(|row| row.to_row().text.contains("failed: bad log")));
+}
