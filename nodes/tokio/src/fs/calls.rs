@@ -8,7 +8,7 @@ use std::path::Path;
 use super::cache::Fs;
 use super::errno::Errno;
 use super::open_options::OpenOptions;
-use super::tree::{Change, Ino, Link};
+use super::tree::{Change, Ino, Link, text};
 
 /// Files are held in memory, without holes.
 const MAX_LEN: u64 = 1 << 30;
@@ -45,7 +45,7 @@ impl Fs {
         let ino = if options.create || options.create_new {
             let location = self.tree.locate(path)?;
             require(location.is_special() || !location.has_trailing_slash, Errno::IsADirectory)?;
-            let Some(ino) = location.found else { return Ok(self.create(location.link, false)) };
+            let Some(ino) = location.found()? else { return Ok(self.create(location.link, false)) };
             require(!options.create_new, Errno::Exists)?;
             ino
         } else {
@@ -68,7 +68,7 @@ impl Fs {
 
     pub(super) fn mkdir(&mut self, path: &Path) -> io::Result<()> {
         let location = self.tree.locate(path)?;
-        require(location.found.is_none(), Errno::Exists)?;
+        require(location.found()?.is_none(), Errno::Exists)?;
         self.create(location.link, true);
         Ok(())
     }
@@ -119,8 +119,9 @@ impl Fs {
     }
 
     pub(super) fn link(&mut self, original: &Path, link: &Path) -> io::Result<()> {
+        text(link)?;
         let (ino, location) = (self.tree.find(original)?, self.tree.locate(link)?);
-        require(location.found.is_none(), Errno::Exists)?;
+        require(location.found()?.is_none(), Errno::Exists)?;
         require(!location.has_trailing_slash, Errno::NotFound)?;
         require(!self.is_dir(ino), Errno::NotPermitted)?;
         self.change(ino, Change::Link(location.link));
@@ -128,13 +129,14 @@ impl Fs {
     }
 
     pub(super) fn rename(&mut self, from: &Path, to: &Path) -> io::Result<()> {
+        text(to)?;
         let (from, to) = (self.tree.locate(from)?, self.tree.locate(to)?);
         require(!from.is_special() && !to.is_special(), Errno::Busy)?;
-        let ino = from.found.ok_or(Errno::NotFound)?;
+        let (ino, replaced) = (from.found()?.ok_or(Errno::NotFound)?, to.found()?);
         let has_slash = from.has_trailing_slash || to.has_trailing_slash;
         require(self.is_dir(ino) || !has_slash, Errno::NotADirectory)?;
         require(!self.tree.is_within(to.link.dir, ino), Errno::Invalid)?;
-        if let Some(replaced) = to.found {
+        if let Some(replaced) = replaced {
             require(!self.tree.is_within(from.link.dir, replaced), Errno::NotEmpty)?;
             if replaced == ino {
                 return Ok(());

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::path::Path;
+use std::path::{Path, is_separator};
 use std::sync::Arc;
 
 use super::errno::Errno;
@@ -77,12 +77,20 @@ impl Inode {
 /// A path that is resolved up to its last component.
 pub(super) struct Location {
     pub(super) link: Link,
-    /// The inode of the last component, if it exists.
-    pub(super) found: Option<Ino>,
+    found: Option<Ino>,
     pub(super) has_trailing_slash: bool,
 }
 
 impl Location {
+    /// The inode of the last component, if it exists.
+    pub(super) fn found(&self) -> io::Result<Option<Ino>> {
+        if self.link.name.len() > NAME_MAX {
+            Err(Errno::NameTooLong.into())
+        } else {
+            Ok(self.found)
+        }
+    }
+
     /// Whether the path ends in `.` or `..`, or is the root.
     pub(super) fn is_special(&self) -> bool {
         matches!(self.link.name.as_str(), "" | "." | "..")
@@ -157,32 +165,30 @@ impl Tree {
 
     /// Resolves a path whose last component need not exist. The working directory is the root.
     pub(super) fn locate(&self, path: &Path) -> io::Result<Location> {
-        let Some(text) = path.to_str().filter(|text| !text.contains('\0')) else {
-            let message = format!("the path {path:?} is not UTF-8, or contains a NUL byte");
-            return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
-        };
-        let (mut dir, mut name, mut found) = (ROOT, "", Some(ROOT));
-        for next in text.split(std::path::is_separator).filter(|name| !name.is_empty()) {
-            (dir, name) = (found.ok_or(Errno::NotFound)?, next);
-            found = match name {
+        let text = text(path)?;
+        if text.is_empty() {
+            return Err(Errno::NotFound.into());
+        }
+        let link = Link { dir: ROOT, name: String::new() };
+        let has_trailing_slash = text.ends_with(is_separator);
+        let mut location = Location { link, found: Some(ROOT), has_trailing_slash };
+        for name in text.split(is_separator).filter(|name| !name.is_empty()) {
+            let dir = location.found()?.ok_or(Errno::NotFound)?;
+            location.link = Link { dir, name: name.to_owned() };
+            location.found = match name {
                 _ if !self.inodes[dir].is_dir => return Err(Errno::NotADirectory.into()),
-                _ if name.len() > NAME_MAX => return Err(Errno::NameTooLong.into()),
                 "." => Some(dir),
                 ".." => Some(self.inodes[dir].parent),
                 _ => self.inodes[dir].entries.get(name).copied(),
             };
         }
-        if text.is_empty() {
-            return Err(Errno::NotFound.into());
-        }
-        let link = Link { dir, name: name.to_owned() };
-        Ok(Location { link, found, has_trailing_slash: text.ends_with(std::path::is_separator) })
+        Ok(location)
     }
 
     /// Resolves a path that must exist.
     pub(super) fn find(&self, path: &Path) -> io::Result<Ino> {
         let location = self.locate(path)?;
-        let ino = location.found.ok_or(Errno::NotFound)?;
+        let ino = location.found()?.ok_or(Errno::NotFound)?;
         if location.has_trailing_slash && !self.inodes[ino].is_dir {
             return Err(Errno::NotADirectory.into());
         }
@@ -201,6 +207,14 @@ impl Tree {
         }
         None
     }
+}
+
+/// Checks a path as std does before it makes a system call.
+pub(super) fn text(path: &Path) -> io::Result<&str> {
+    path.to_str().filter(|text| !text.contains('\0')).ok_or_else(|| {
+        let message = format!("the path {path:?} is not UTF-8, or contains a NUL byte");
+        io::Error::new(io::ErrorKind::InvalidInput, message)
+    })
 }
 
 /// Maps a random number to `0..n`.
