@@ -99,7 +99,7 @@ fn connections_never_mix_or_reorder_their_bytes() {
         assert!(head.metrics["bytes_checked"] > 0);
     }
     for end in ["reset", "refused", "closed", "timed_out"] {
-        assert!(runs.iter().any(|head| head.metrics[&format!("connections_{end}")] > 0), "{end}");
+        assert!(runs.iter().any(|head| head.metrics[&*format!("connections_{end}")] > 0), "{end}");
     }
 }
 
