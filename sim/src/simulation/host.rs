@@ -15,7 +15,7 @@ use crate::check::{Budget, Verdict};
 use crate::effects::{BufferedEffect, Payloads};
 use crate::history::{CallId, ExportedHistory};
 use crate::invariant::{Evidence, ObservedEvent};
-use crate::protocol::{ConnectionEvent, NodeId, NodeStatus, RecoveredRecord};
+use crate::protocol::{ConnectionEvent, Defect, NodeId, NodeStatus, RecoveredRecord, StreamId};
 use crate::random::Stream;
 use crate::service::Outcome;
 use crate::time::{LocalTime, SimTime, Span};
@@ -46,6 +46,7 @@ pub(crate) enum Input<P: State> {
     Refused { to: NodeId, kind: usize, correlation_id: u64 },
     WriteFailed { lost: u64 },
     Connection(NodeId, ConnectionEvent),
+    Stream(NodeId, StreamId, ConnectionEvent),
     Stop,
 }
 
@@ -76,6 +77,9 @@ pub(crate) trait Host<P: State> {
     fn checker(&self) -> &dyn Checker;
     fn checker_mut(&mut self) -> &mut dyn Checker;
 
+    /// Moves the effects of a step that panicked to `out`, unless the step wrote them there.
+    fn take_effects(&mut self, _out: &mut Vec<BufferedEffect<P>>) {}
+
     fn boot(
         &mut self,
         disk: &[RecoveredRecord<P::Record>],
@@ -93,6 +97,8 @@ pub(crate) trait Host<P: State> {
 
     /// See [`Protocol::page_cache`](crate::protocol::Protocol::page_cache).
     fn page_cache(&self, state: &P) -> Vec<P::Record>;
+    /// See [`Protocol::salvage`](crate::protocol::Protocol::salvage).
+    fn salvage(&self, written: &P::Record, defect: Defect) -> Option<P::Record>;
 
     /// Builds an operation and adds it to the history. Clients are numbered from 1.
     fn begin_call(

@@ -26,10 +26,12 @@ impl<P: State> Simulation<'_, P> {
     pub(super) fn boot(&mut self, id: NodeId) {
         let node = &mut self.nodes[id.index()];
         assert!(!node.is_up(), "a node that is up does not boot");
-        let survivors = node.disk.read();
+        let mut survivors = node.disk.read();
         let incarnation = node.incarnation;
         self.env.digest(Tag::Boot, u64::from(id.0), incarnation, survivors.len() as u64);
         self.report_read_errors(id, &survivors);
+        let salvage = |written: &P::Record, defect| self.host.salvage(written, defect);
+        self.nodes[id.index()].disk.salvage(&mut survivors, salvage);
         self.trace_boot(id);
         if self.env.is_observed {
             let (detail, clock_error) = match (incarnation, survivors.len() as u64) {
@@ -92,7 +94,9 @@ impl<P: State> Simulation<'_, P> {
             Input::Call { operation, .. } => StepCause::Call(P::operation_kind(operation)),
             Input::Refused { to, kind, .. } => StepCause::Refusal(*to, *kind),
             Input::WriteFailed { .. } => StepCause::WriteFailed,
-            Input::Connection(peer, event) => StepCause::Connection(*peer, *event),
+            Input::Connection(peer, event) | Input::Stream(peer, _, event) => {
+                StepCause::Connection(*peer, *event)
+            }
             Input::Stop => StepCause::Stop,
         };
         let (state, context) = self.nodes[id.index()].enter(id, self.env.now);
@@ -196,6 +200,7 @@ impl<P: State> Simulation<'_, P> {
             Effect::Exit(reason) => self.exiting = Some(reason),
             Effect::Connect(peer) => self.engine().connect(id, *peer),
             Effect::Close(peer) => self.engine().disconnect(id, *peer),
+            Effect::Stream(effect) => self.engine().apply_stream_effect(id, *effect),
             Effect::Work(_) => unreachable!("work never waits for the disk"),
             Effect::Done => {}
             Effect::Append(_) | Effect::Truncate { .. } | Effect::Rewrite(_) => {
@@ -257,7 +262,10 @@ impl<P: State> Simulation<'_, P> {
 
     #[inline(always)]
     pub(super) fn needs_connection(&self, body: &P::Message) -> bool {
-        self.env.transport.is_some() && (!body.is_datagram() || self.env.is_scripted)
+        let Some(transport) = &self.env.transport else { return false };
+        let is_datagram =
+            if transport.has_streams { body.stream().is_none() } else { body.is_datagram() };
+        !is_datagram || self.env.is_scripted
     }
 
     /// Sends a message and its duplicate, each with its own latency and loss.

@@ -15,11 +15,11 @@ use super::environment::Environment;
 use super::host::{Checker, Context, Host, Input, Liveness, States};
 use super::setup::{Build, environment_of};
 use super::workload::NextOperation;
-use crate::effects::{BufferedEffect, map_reply};
+use crate::effects::{BufferedEffect, Effect, map_reply};
 use crate::history::CallId;
 use crate::invariant::ObservedEvent;
 use crate::plan::Plan;
-use crate::protocol::{Kinds as _, NodeId, NodeStatus, Protocol, RecoveredRecord};
+use crate::protocol::{Defect, Kinds as _, NodeId, NodeStatus, Protocol, RecoveredRecord};
 use crate::service::{Operation as _, Outcome};
 use crate::time::SimTime;
 
@@ -87,6 +87,12 @@ impl<P: Protocol> Host<Erased> for Adapter<'_, P> {
         &mut self.direct
     }
 
+    fn take_effects(&mut self, out: &mut Vec<BufferedEffect<Erased>>) {
+        // Only log lines are needed. Boxing the rest could call protocol code that panics again.
+        self.buffer.retain(|buffered| matches!(buffered.effect, Effect::Tell { .. }));
+        self.box_effects(out);
+    }
+
     fn boot(
         &mut self,
         disk: &[RecoveredRecord<Rc<dyn Value>>],
@@ -128,6 +134,7 @@ impl<P: Protocol> Host<Erased> for Adapter<'_, P> {
             }
             Input::WriteFailed { lost } => Input::WriteFailed { lost },
             Input::Connection(peer, event) => Input::Connection(peer, event),
+            Input::Stream(peer, stream, event) => Input::Stream(peer, stream, event),
             Input::Stop => Input::Stop,
         };
         self.buffer.clear();
@@ -142,6 +149,10 @@ impl<P: Protocol> Host<Erased> for Adapter<'_, P> {
             records.push(Rc::new(record));
         }
         records
+    }
+
+    fn salvage(&self, written: &Rc<dyn Value>, defect: Defect) -> Option<Rc<dyn Value>> {
+        Some(Rc::new(P::salvage(borrow(&**written), defect)?))
     }
 
     fn begin_call(

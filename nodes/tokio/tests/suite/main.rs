@@ -1,0 +1,5 @@
+//! Tests of the public API.
+
+mod fs;
+mod net;
+mod runtime;

@@ -1,0 +1,6 @@
+//! Tests of the sockets.
+
+#[cfg(target_os = "linux")]
+mod conformance;
+mod faults;
+mod random_use;
