@@ -7,7 +7,7 @@ use tonic::{Request, Response, Status};
 pub use self::generated::register_client::RegisterClient;
 pub use self::generated::register_server::RegisterServer;
 
-#[allow(unreachable_pub)]
+#[allow(unreachable_pub, clippy::too_many_lines)]
 mod generated {
     include!(concat!(env!("OUT_DIR"), "/example.Register.rs"));
 }

@@ -1,4 +1,4 @@
-// The program of every node. `main.rs` includes it twice, with `net` as turmoil's module and as ours.
+// The program of every node. It is included twice, with `net` as turmoil's module and as ours.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr};
@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use crate::{RECEIVED, Traffic};
+use turmoil_benchmark::{RECEIVED, Traffic};
 
 const PORT: u16 = 9000;
 /// Lets every node bind its socket before the first message.
@@ -15,7 +15,7 @@ const STARTUP: Duration = Duration::from_millis(1);
 
 pub(crate) async fn node(traffic: Traffic, me: usize, nodes: Vec<IpAddr>) -> io::Result<()> {
     match traffic {
-        Traffic::Udp { in_flight } => udp(in_flight, me, &nodes).await,
+        Traffic::Udp(in_flight) => udp(in_flight, me, &nodes).await,
         Traffic::Tcp => tcp(nodes[(me + 1) % nodes.len()]).await,
         Traffic::Idle => loop {
             tokio::time::sleep(Duration::from_secs(59 * 60)).await;
