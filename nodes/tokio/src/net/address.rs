@@ -190,10 +190,12 @@ macro_rules! resolves {
     )+};
 }
 
-resolves!(SocketAddr, SocketAddrV4, SocketAddrV6 => |address| vec![SocketAddr::from(*address)]);
+resolves!(SocketAddr => |address| vec![*address]);
+resolves!(SocketAddrV4, SocketAddrV6 => |address| vec![SocketAddr::from(*address)]);
 resolves!((IpAddr, u16), (Ipv4Addr, u16), (Ipv6Addr, u16) => |pair| vec![SocketAddr::from(*pair)]);
 resolves!(&[SocketAddr] => |addresses| addresses.to_vec());
-resolves!((&str, u16), (String, u16) => |pair| vec![resolve(&pair.0, pair.1)?]);
+resolves!((&str, u16) => |pair| vec![resolve(pair.0, pair.1)?]);
+resolves!((String, u16) => |pair| vec![resolve(&pair.0, pair.1)?]);
 resolves!(str, String => |text| vec![parse(text)?]);
 
 impl<T: ToSocketAddrs + ?Sized> ToSocketAddrs for &T {
