@@ -3,8 +3,8 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use rehearsal_tokio::kv::{Operation, Reply, Value};
 use rehearsal_tokio::prelude::Outcome;
-use rehearsal_tokio::prelude::kv::{Operation, Reply, Value};
 
 use crate::machine::Command;
 use crate::network::{Peer, Request, Response};

@@ -67,17 +67,19 @@ impl App for Store {
     }
 }
 
-/// The scenario from which all fault schedules are generated.
-pub const SWARM: &str = include_str!("../scenarios/swarm.toml");
-
 /// Runs guided search on one thread, with the named [`Mistake`] planted.
 ///
 /// # Errors
 /// If there is no such mistake, or a violation does not reproduce.
-pub fn search(mistake: Option<&str>, runs: u64, seed: u64) -> Result<Exploration, String> {
+pub fn search(
+    scenario: &str,
+    mistake: Option<&str>,
+    runs: u64,
+    seed: u64,
+) -> Result<Exploration, String> {
     let table = mistake.map(|name| format!("[openraft]\nmistake = {name:?}")).unwrap_or_default();
-    let text = format!("{SWARM}\n{table}");
-    let scenario = load_text(text.as_bytes(), &Request::of("swarm.toml"), &[entry::<Store>()]);
+    let text = format!("{scenario}\n{table}");
+    let scenario = load_text(text.as_bytes(), &Request::of("the scenario"), &[entry::<Store>()]);
     let scenario = scenario.map_err(|report| report.to_string())?;
     let search = Guided::default().runs(runs).seed(seed).jobs(1);
     search.search(&scenario).map_err(|error| error.to_string())

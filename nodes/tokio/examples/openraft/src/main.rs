@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::process::ExitCode;
 
-use openraft_example::{SWARM, Store, search};
+use openraft_example::{Store, search};
 use rehearsal_tokio::prelude::*;
 
-const USAGE: &str = "usage: openraft-example sweep SEEDS | search MISTAKE|none RUNS SEED";
+const USAGE: &str = "usage: openraft-example sweep FILE SEEDS | search FILE MISTAKE|none RUNS SEED";
 const METRICS: [&str; 8] = [
     "snapshots_built",
     "snapshots_installed",
@@ -20,24 +20,40 @@ const METRICS: [&str; 8] = [
 
 fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();
-    let words: Vec<&str> = args.iter().map(String::as_str).collect();
-    let numbers: Vec<u64> = words.iter().filter_map(|word| word.parse().ok()).collect();
-    match (&words[..], &numbers[..]) {
-        (["sweep", _], &[seeds @ 1..=u64::MAX]) => sweep(seeds),
-        (["search", mistake, _, _], &[runs, seed]) => report_search(mistake, runs, seed),
-        _ => {
-            eprintln!("{USAGE}");
+    match command(&Vec::from_iter(args.iter().map(String::as_str))) {
+        Ok(has_passed) => ExitCode::from(u8::from(!has_passed)),
+        Err(error) => {
+            eprintln!("error: {error}");
             ExitCode::from(2)
         }
     }
 }
 
+fn command(args: &[&str]) -> Result<bool, String> {
+    let read = |path| std::fs::read_to_string(path).map_err(|error| format!("{path}: {error}"));
+    let number = |text: &str| text.parse().map_err(|_| format!("`{text}` is not a number"));
+    match *args {
+        ["sweep", path, seeds] => Ok(sweep(&read(path)?, number(seeds)?)),
+        ["search", path, mistake, runs, seed] => {
+            let mistake = Some(mistake).filter(|name| *name != "none");
+            let result = search(&read(path)?, mistake, number(runs)?, number(seed)?)?;
+            println!("# {:?} after {} runs", result.verdict(), result.runs);
+            if let Some(found) = &result.counterexample {
+                let violation = &found.record.head.violations[0];
+                println!("# {}: {:?}\n{}", violation.property, violation.message, found.scenario);
+            }
+            Ok(result.verdict() == RunVerdict::Pass)
+        }
+        _ => Err(USAGE.to_owned()),
+    }
+}
+
 /// Runs each seed once, and prints the seeds that did not pass and the totals.
-fn sweep(seeds: u64) -> ExitCode {
+fn sweep(scenario: &str, seeds: u64) -> bool {
     let mut totals = BTreeMap::<String, u64>::new();
     let mut add = |name: &str, count| *totals.entry(name.to_owned()).or_default() += count;
     for seed in 0..seeds {
-        let head = run::<Store>(SWARM, seed).head;
+        let head = run::<Store>(scenario, seed).head;
         if head.verdict != RunVerdict::Pass {
             let reasons =
                 Vec::from_iter(head.violations.iter().map(|one| (&one.property, &one.message)));
@@ -53,21 +69,5 @@ fn sweep(seeds: u64) -> ExitCode {
         }
     }
     totals.iter().for_each(|(name, count)| println!("{count:>8} {name}"));
-    ExitCode::from(u8::from(totals.contains_key("runs: Fail")))
-}
-
-fn report_search(mistake: &str, runs: u64, seed: u64) -> ExitCode {
-    match search(Some(mistake).filter(|name| *name != "none"), runs, seed) {
-        Ok(result) => {
-            println!("# {:?} after {} runs", result.verdict(), result.runs);
-            let Some(found) = result.counterexample else { return ExitCode::SUCCESS };
-            let violation = &found.record.head.violations[0];
-            println!("# {}: {:?}\n{}", violation.property, violation.message, found.scenario);
-            ExitCode::FAILURE
-        }
-        Err(error) => {
-            eprintln!("{error}");
-            ExitCode::from(2)
-        }
-    }
+    totals.get("runs: Pass") == Some(&seeds)
 }
