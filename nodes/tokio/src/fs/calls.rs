@@ -134,10 +134,11 @@ impl Fs {
         require(!from.is_special() && !to.is_special(), Errno::Busy)?;
         let (ino, replaced) = (from.found()?.ok_or(Errno::NotFound)?, to.found()?);
         let has_slash = from.has_trailing_slash || to.has_trailing_slash;
-        require(self.is_dir(ino) || !has_slash, Errno::NotADirectory)?;
         require(!self.tree.is_within(to.link.dir, ino), Errno::Invalid)?;
+        let replaces_ancestor = replaced.is_some_and(|dir| self.tree.is_within(from.link.dir, dir));
+        require(!replaces_ancestor, Errno::NotEmpty)?;
+        require(self.is_dir(ino) || !has_slash, Errno::NotADirectory)?;
         if let Some(replaced) = replaced {
-            require(!self.tree.is_within(from.link.dir, replaced), Errno::NotEmpty)?;
             if replaced == ino {
                 return Ok(());
             }

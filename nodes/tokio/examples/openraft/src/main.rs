@@ -1,12 +1,15 @@
 //! The long campaigns: a sweep of generated fault schedules, and guided search for a mistake.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::process::ExitCode;
 
 use openraft_example::{Store, search};
+use rehearsal_tokio::experiments::violations::reasons;
 use rehearsal_tokio::prelude::*;
 
-const USAGE: &str = "usage: openraft-example sweep FILE SEEDS | search FILE MISTAKE|none RUNS SEED";
+const USAGE: &str =
+    "usage: openraft-example sweep FILE FROM..TO | search FILE MISTAKE|none RUNS SEED";
 const METRICS: [&str; 8] = [
     "snapshots_built",
     "snapshots_installed",
@@ -33,7 +36,10 @@ fn command(args: &[&str]) -> Result<bool, String> {
     let read = |path| std::fs::read_to_string(path).map_err(|error| format!("{path}: {error}"));
     let number = |text: &str| text.parse().map_err(|_| format!("`{text}` is not a number"));
     match *args {
-        ["sweep", path, seeds] => Ok(sweep(&read(path)?, number(seeds)?)),
+        ["sweep", path, seeds] => {
+            let (from, to) = seeds.split_once("..").ok_or(USAGE)?;
+            Ok(sweep(&read(path)?, number(from)?..number(to)?))
+        }
         ["search", path, mistake, runs, seed] => {
             let mistake = Some(mistake).filter(|name| *name != "none");
             let result = search(&read(path)?, mistake, number(runs)?, number(seed)?)?;
@@ -48,16 +54,15 @@ fn command(args: &[&str]) -> Result<bool, String> {
     }
 }
 
-/// Runs each seed once, and prints the seeds that did not pass and the totals.
-fn sweep(scenario: &str, seeds: u64) -> bool {
+/// Runs each seed once, and prints the seeds that did not pass and the totals. Returns whether some
+/// run passed and none failed.
+fn sweep(scenario: &str, seeds: Range<u64>) -> bool {
     let mut totals = BTreeMap::<String, u64>::new();
     let mut add = |name: &str, count| *totals.entry(name.to_owned()).or_default() += count;
-    for seed in 0..seeds {
+    for seed in seeds {
         let head = run::<Store>(scenario, seed).head;
         if head.verdict != RunVerdict::Pass {
-            let reasons =
-                Vec::from_iter(head.violations.iter().map(|one| (&one.property, &one.message)));
-            println!("seed {seed}: {:?} {reasons:?}", head.verdict);
+            println!("seed {seed}: {:?} {:?}", head.verdict, Vec::from_iter(reasons(&head)));
         }
         add(&format!("runs: {:?}", head.verdict), 1);
         add("runs with a successful operation", (head.operations.ok > 0).into());
@@ -69,5 +74,5 @@ fn sweep(scenario: &str, seeds: u64) -> bool {
         }
     }
     totals.iter().for_each(|(name, count)| println!("{count:>8} {name}"));
-    totals.get("runs: Pass") == Some(&seeds)
+    totals.contains_key("runs: Pass") && !totals.contains_key("runs: Fail")
 }

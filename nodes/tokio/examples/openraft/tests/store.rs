@@ -38,7 +38,7 @@ fn an_unknown_mistake_is_an_error() {
 }
 
 #[test]
-#[ignore = "takes minutes; use --release"]
+#[ignore = "slow; use --release"]
 fn search_finds_the_mistakes() {
     for mistake in ["ack-before-sync", "stale-read", "rename-before-sync"] {
         let result = search(SWARM, Some(mistake), 2_000, 1).unwrap();

@@ -106,6 +106,10 @@ macro_rules! interpreter {
                     "read_to_string" => show(fs::read_to_string(path).await?),
                     "write_file" => show(fs::write(path, &step.data).await?),
                     "copy" => show(fs::copy(path, other).await?),
+                    // Two errors can apply here, and kernel versions may differ in which comes first.
+                    "rename" if step.paths.iter().any(|path| path.len() > "/a/".len()) => show(
+                        fs::rename(path.trim_end_matches('/'), other.trim_end_matches('/')).await?,
+                    ),
                     "rename" => show(fs::rename(path, other).await?),
                     "hard_link" => show(fs::hard_link(path, other).await?),
                     "remove_file" => show(fs::remove_file(path).await?),
