@@ -32,6 +32,8 @@ pub trait App: 'static {
     type Config: Config;
 
     /// Runs each time a server starts. When it returns, the process exits.
+    ///
+    /// An error is a violation, unless the scenario has a `[supervisor]` or injects disk errors.
     async fn server(node: Node<Self::Config>) -> io::Result<()>;
 
     /// Runs each time a client starts, and performs the workload's operations.

@@ -1,5 +1,7 @@
 //! The catalog entry of an [`App`], which isolates each run and repeats some.
 
+use std::cell::Cell;
+
 use rehearsal_experiments::scenarios::{Request, load_text};
 use rehearsal_sim::authoring::ClientServer;
 use rehearsal_sim::catalog::Entry;
@@ -7,7 +9,7 @@ use rehearsal_sim::divergence::Divergence;
 use rehearsal_sim::observe::{ObservedRun, Step, Window};
 use rehearsal_sim::plan::{Plan, RunOptions};
 use rehearsal_sim::protocol::{Role as _, RoleInfo};
-use rehearsal_sim::record::{Record, Violation};
+use rehearsal_sim::record::{Record, RunSummary, Violation};
 use rehearsal_sim::script::ScriptDriver;
 
 use crate::app::App;
@@ -58,9 +60,9 @@ fn roles<A: App>() -> Vec<RoleInfo> {
 }
 
 fn once<A: App>(plan: &Plan, seed: u64, options: &RunOptions, verbosity: Verbosity) -> Record {
-    isolate(seed, verbosity, || {
+    isolate(plan, seed, verbosity, || {
         let mut record = (const { engine::<A>().run })(plan, seed, options);
-        Session::current().annotate(&mut record.head.violations);
+        Session::current().annotate(&mut record.head);
         record
     })
 }
@@ -96,13 +98,32 @@ fn observed<A: App>(
 ) -> (Record, Vec<Step>) {
     let run = (const { engine::<A>().stage })(plan).observed_run();
     let run = run.expect("the engine records steps");
-    let observe = || isolate(seed, Verbosity::Quiet, || run(plan, seed, options, window));
+    let observe = || {
+        isolate(plan, seed, Verbosity::Quiet, || {
+            let (mut record, steps) = run(plan, seed, options, window);
+            Session::current().annotate(&mut record.head);
+            (record, steps)
+        })
+    };
     let (mut record, steps) = observe();
     if repeat::is_due(seed) {
         let run = |options: &RunOptions, verbosity| once::<A>(plan, seed, options, verbosity);
         repeat::compare(&mut record, &observe().0, &run);
     }
+    explain_first_idle_run(&record.head);
     (record, steps)
+}
+
+/// Prints the errors of the first run in which no operation succeeds. A search in which none ever
+/// does is inconclusive, and names no cause itself.
+fn explain_first_idle_run(head: &RunSummary) {
+    thread_local!(static IS_EXPLAINED: Cell<bool> = const { Cell::new(false) });
+    let undecided = head.expectations.iter().find(|one| one.holds.is_none());
+    if let Some(undecided) = undecided.filter(|_| head.operations.ok == 0)
+        && !IS_EXPLAINED.replace(true)
+    {
+        eprintln!("in a run with seed {}: {}", head.seed, undecided.measured);
+    }
 }
 
 fn stage<A: App>(_: &Plan) -> Box<dyn ScriptDriver + '_> {

@@ -239,12 +239,19 @@ fn has_workload<A: App>() -> bool {
 }
 
 async fn run_server<A: App>(node: Node<A::Config>) {
-    let host = node.host.clone();
-    let reason = match A::server(node).await {
+    let session = Session::current();
+    let reason = match A::server(node.clone()).await {
         Ok(()) => "`App::server` returned",
+        // The engine excuses a stall while servers are down, so a failed recovery would pass.
+        Err(error) if !session.allows_errors => {
+            return node.host.fail(format!(
+                "`App::server` failed: {error} (to allow this, set `supervisor.restart_after`)"
+            ));
+        }
         Err(error) => intern(format!("`App::server` failed: {error}")),
     };
-    host.report(|output| output.exit = Some(reason));
+    session.note_return("server", format!("on {}, {reason}", node.name));
+    node.host.report(|output| output.exit = Some(reason));
 }
 
 /// Runs a client until it returns `Ok`. After an error it starts again, like a client of Jepsen.
@@ -257,6 +264,7 @@ async fn run_client<A: App>(me: NodeId, node: Node<A::Config>, calls: Calls<A::S
         if !has_workload::<A>() {
             return node.host.fail(message);
         }
+        session.note_return("client", format!("on {}, {message}", node.name));
         if session.verbosity > Verbosity::Quiet {
             node.host.report(|output| output.logs.push(message));
         }
@@ -268,6 +276,9 @@ async fn run_client<A: App>(me: NodeId, node: Node<A::Config>, calls: Calls<A::S
         calls.wait().await;
     }
     lock(&session.clients).insert(me, true);
+    if has_workload::<A>() {
+        session.note_return("client", format!("on {}, `App::client` returned `Ok`", node.name));
+    }
 }
 
 /// Returns a static copy of `text`, as the engine requires of exit reasons.

@@ -1,7 +1,6 @@
 //! Compares two runs of one seed, and names the likely source of a difference.
 
 use rehearsal_experiments::determinism;
-use rehearsal_sim::divergence::Divergence;
 use rehearsal_sim::plan::RunOptions;
 use rehearsal_sim::record::Record;
 
@@ -11,6 +10,8 @@ use crate::session::{FOREIGN_THREAD, Verbosity};
 const INTERVAL: u64 = 16;
 /// The number of trace rows searched for the first difference.
 const ROWS: usize = 200_000;
+/// The number of further runs that must agree before only the first is blamed.
+const ATTEMPTS: usize = 6;
 
 const THREAD: &str = "a thread that the program or a library started. Use \
     `tokio::spawn` or `spawn_blocking`";
@@ -27,36 +28,42 @@ pub(crate) fn is_due(seed: u64) -> bool {
     seed % INTERVAL == 1
 }
 
+/// Ignores the texts of errors and panics, which may contain task IDs.
+fn is_same(one: &Record, other: &Record) -> bool {
+    one.head.digest == other.head.digest && one.head.metrics == other.head.metrics
+}
+
 /// Adds a violation to `record` if `again` differs. `run` repeats the run to locate the difference.
 pub(crate) fn compare(
     record: &mut Record,
     again: &Record,
     run: &dyn Fn(&RunOptions, Verbosity) -> Record,
 ) {
-    if record.head == again.head {
+    if is_same(record, again) {
         return;
     }
     let options = RunOptions { trace_rows: ROWS, ..RunOptions::QUIET };
-    let [mut third, fourth] = [(); 2].map(|()| run(&options, Verbosity::Polls));
-    let agree = Divergence::between(&third, &fourth).is_none();
+    let mut third = run(&options, Verbosity::Polls);
+    let mut later = (0..ATTEMPTS).map(|_| run(&options, Verbosity::Polls));
+    let different = later.find(|later| !is_same(&third, later));
     let has_thread = |run: &Record| run.head.warnings().iter().any(|it| it.text == FOREIGN_THREAD);
-    let source = if [&*record, again, &third, &fourth].into_iter().any(has_thread) {
+    let source = if [&*record, again, &third].into_iter().any(has_thread) {
         THREAD
     } else if !rehearsal_tokio_overrides::SUPPORTED {
         PLATFORM
-    } else if agree {
+    } else if different.is_none() {
         ONCE
     } else {
         GLOBAL
     };
     // Other violations of such a run could not be reproduced.
     record.head.violations.clear();
-    if agree {
-        determinism::compare(record, again);
-    } else {
-        determinism::compare(&mut third, &fourth);
+    if let Some(different) = different {
+        determinism::compare(&mut third, &different);
         record.head.violations.extend(third.head.violations.pop());
         record.head.verdict = third.head.verdict;
+    } else {
+        determinism::compare(record, again);
     }
     for violation in &mut record.head.violations {
         violation.message += &format!(". The likely source is {source}.");

@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 use std::thread;
 
+use rehearsal_sim::plan::{DiskFault, Fault, Plan};
 use rehearsal_sim::protocol::NodeId;
-use rehearsal_sim::record::Violation;
+use rehearsal_sim::record::{RunSummary, ViolationKind};
 use tracing_core::Dispatch;
 
 use crate::host::lock;
@@ -28,10 +29,13 @@ pub(crate) enum Verbosity {
 
 pub(crate) struct Session {
     pub(crate) verbosity: Verbosity,
+    /// Whether a server may return an error.
+    pub(crate) allows_errors: bool,
     pub(crate) subscriber: Dispatch,
     /// For each client that has started, whether its latest process has finished.
     pub(crate) clients: Mutex<BTreeMap<NodeId, bool>>,
     pub(crate) warnings: Mutex<BTreeSet<&'static str>>,
+    returns: Mutex<BTreeMap<&'static str, String>>,
 }
 
 thread_local! {
@@ -48,10 +52,25 @@ impl Session {
         lock(&self.warnings).insert(text);
     }
 
-    /// Adds the warnings to each violation, because a failed test prints only those.
-    pub(crate) fn annotate(&self, violations: &mut [Violation]) {
-        for text in lock(&self.warnings).iter() {
-            violations.iter_mut().for_each(|it| it.message += &format!("\nwarning: {text}"));
+    /// Remembers why a server's or a client's function last returned.
+    pub(crate) fn note_return(&self, function: &'static str, text: String) {
+        lock(&self.returns).insert(function, text);
+    }
+
+    /// Adds likely causes to a run's violations and undecided expectations, because a failed test
+    /// prints only those.
+    pub(crate) fn annotate(&self, head: &mut RunSummary) {
+        let (warnings, returns) = (lock(&self.warnings), lock(&self.returns));
+        let warnings: String = warnings.iter().map(|text| format!("\nwarning: {text}")).collect();
+        let returns: String = returns.values().map(|text| format!("\nnote: {text}")).collect();
+        for violation in &mut head.violations {
+            violation.message += &warnings;
+            if violation.kind == ViolationKind::Liveness {
+                violation.message += &returns;
+            }
+        }
+        for undecided in head.expectations.iter_mut().filter(|one| one.holds.is_none()) {
+            undecided.measured += &[&*warnings, &returns].concat().replace('\n', "; ");
         }
     }
 }
@@ -59,14 +78,17 @@ impl Session {
 /// Runs a simulation on a new thread. std and `rand` keep their seeds in thread-locals, so a thread
 /// that has run anything else would give other results.
 pub(crate) fn isolate<T: Send>(
+    plan: &Plan,
     seed: u64,
     verbosity: Verbosity,
     simulate: impl FnOnce() -> T + Send,
 ) -> T {
     panics::install_hook();
     let subscriber = logs::subscriber(verbosity);
-    let (clients, warnings) = Default::default();
-    let session = Arc::new(Session { verbosity, subscriber, clients, warnings });
+    let (clients, warnings, returns) = Default::default();
+    let allows_errors = allows_errors(plan);
+    let session =
+        Arc::new(Session { verbosity, allows_errors, subscriber, clients, warnings, returns });
     let body = || {
         rehearsal_tokio_overrides::seed_entropy(seed);
         CURRENT.with(|current| _ = current.set(session.clone()));
@@ -79,4 +101,15 @@ pub(crate) fn isolate<T: Send>(
     // The engine catches the program's panics. This one is its own, and the caller's panic hook
     // must see it on the caller's thread.
     result.unwrap_or_else(|panic| panic!("{}", panics::text(&*panic)))
+}
+
+/// Whether a scenario restarts processes that exit, or has a disk that can fail or corrupt data.
+fn allows_errors(plan: &Plan) -> bool {
+    let causes_errors = |fault: &Fault| match fault {
+        Fault::Disk { fault, .. } => !matches!(fault, DiskFault::Stall | DiskFault::Slow(_)),
+        _ => false,
+    };
+    plan.supervisor.restart_after.is_some()
+        || plan.disk.capacity.is_some()
+        || plan.faults.iter().any(|planned| causes_errors(&planned.fault))
 }

@@ -3,7 +3,7 @@
 //!
 //! The executable defines the C functions `clock_gettime`, `getrandom` and `syscall`, which takes
 //! precedence over the C library. std's clocks, `HashMap` and the `getrandom` crate call them. On
-//! threads that have not opted in, they make the system call. `pthread_create` is only observed.
+//! threads that have not opted in, they pass through. `pthread_create` is only observed.
 
 use std::cell::Cell;
 

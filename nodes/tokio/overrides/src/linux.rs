@@ -3,12 +3,20 @@
 #![allow(clippy::cast_possible_truncation, reason = "system calls pass everything in registers")]
 
 use std::arch::asm;
+use std::ffi::CStr;
+use std::mem::transmute;
 use std::ptr::with_exposed_provenance_mut;
 use std::sync::OnceLock;
 
 use libc::{c_int, c_long, c_uint, c_void, clockid_t, pthread_attr_t, pthread_t, timespec};
 
 use super::{CLOCKS, ENTROPY, HAS_STARTED_THREAD, split_mix};
+
+type Clock = unsafe extern "C" fn(clockid_t, *mut timespec) -> c_int;
+
+/// The C library's function, which is much faster than a system call. `pthread_create` looks it up,
+/// because `dlsym` may allocate, and an allocator may read the clock.
+static REAL_CLOCK: OnceLock<Option<Clock>> = OnceLock::new();
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn clock_gettime(clock: clockid_t, out: *mut timespec) -> c_int {
@@ -22,6 +30,10 @@ unsafe extern "C" fn clock_gettime(clock: clockid_t, out: *mut timespec) -> c_in
             | libc::CLOCK_BOOTTIME,
         ) => clocks.monotonic,
         _ => {
+            if let Some(Some(real)) = REAL_CLOCK.get() {
+                // SAFETY: it has the same contract as this function.
+                return unsafe { real(clock, out) };
+            }
             let arguments = [clock as usize, out.expose_provenance(), 0, 0, 0, 0];
             // SAFETY: the system call has the same contract as this function.
             return unsafe { kernel(libc::SYS_clock_gettime, arguments) } as c_int;
@@ -86,10 +98,12 @@ unsafe extern "C" fn pthread_create(
     if CLOCKS.get().is_some() {
         HAS_STARTED_THREAD.set(true);
     }
-    // SAFETY: the next definition is the C library's, which has this type and this contract.
+    // SAFETY: the next definitions are the C library's, which have these types and contracts.
     unsafe {
-        let find = || libc::dlsym(libc::RTLD_NEXT, c"pthread_create".as_ptr());
-        let real = REAL.get_or_init(|| std::mem::transmute::<*mut c_void, Option<Create>>(find()));
+        let find = |name: &CStr| libc::dlsym(libc::RTLD_NEXT, name.as_ptr());
+        REAL_CLOCK.get_or_init(|| transmute::<*mut c_void, Option<Clock>>(find(c"clock_gettime")));
+        let real =
+            REAL.get_or_init(|| transmute::<*mut c_void, Option<Create>>(find(c"pthread_create")));
         real.map_or(libc::ENOSYS, |create| create(thread, attributes, start, argument))
     }
 }

@@ -78,6 +78,29 @@ fn operations_that_were_never_attempted_fail() {
     assert_eq!(operations.failed, operations.called);
 }
 
+#[test]
+fn a_run_in_which_nothing_succeeds_names_the_error() {
+    let head = local(CANNOT_CONNECT).head;
+    assert_eq!(head.verdict, RunVerdict::Inconclusive);
+    let text = &head.expectations[0].measured;
+    assert!(text.contains("on client1, `App::client` failed: refused"), "{text}");
+}
+
+#[test]
+#[ignore = "the child process of another test"]
+fn search_without_a_connection() {
+    let settings = format!("[local]\nprogram = {CANNOT_CONNECT}");
+    assert!(Scenarios::new(entry::<Local>()).tables(&settings).cases(1).run().is_err());
+}
+
+#[test]
+fn a_search_in_which_nothing_succeeds_prints_the_error() {
+    let mut child = std::process::Command::new(std::env::current_exe().unwrap());
+    let child = child.args(["search_without_a_connection", "--ignored", "--nocapture"]);
+    let errors = String::from_utf8(child.output().unwrap().stderr).unwrap();
+    assert_eq!(errors.matches("`App::client` failed: refused").count(), 1, "{errors}");
+}
+
 /// Clients without a workload.
 struct Script;
 

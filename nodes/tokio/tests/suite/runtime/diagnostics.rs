@@ -112,9 +112,13 @@ fn logs_survive_the_panic_that_follows_them() {
 }
 
 #[test]
-fn a_server_that_fails_exits_with_its_error() {
-    let scenario = scenario("duration = '1s'", |_| async { Err(io::Error::other("bad log")) });
+fn a_server_may_fail_only_under_a_supervisor() {
+    let message = violation(|_| async { Err(io::Error::other("bad log")) });
+    assert!(message.contains("`App::server` failed: bad log"), "{message}");
+
+    let text = "duration = '1s'\nsupervisor.restart_after = '600ms'";
+    let scenario = scenario(text, |_| async { Err(io::Error::other("bad log")) });
     let record = traced(&scenario, 1);
-    assert_eq!(record.head.metrics["exits"], 1);
+    assert_eq!((&record.head.violations[..], record.head.metrics["exits"]), (&[][..], 2));
     assert!(record.trace.rows().any(|row| row.to_row().text.contains("failed: bad log")));
 }
