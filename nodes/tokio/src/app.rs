@@ -24,6 +24,8 @@ pub trait App: 'static {
     const METRICS: &'static [&'static str] = &[];
     /// Whether tasks sometimes yield at an `.await` that is ready, which varies their order by seed.
     const PREEMPT: bool = true;
+    /// How many polls and ready `.await`s a node may have in a row. More are a violation.
+    const SPIN_LIMIT: u64 = 250_000;
 
     /// The operations that the workload generates, and the model that their history must match.
     /// Use `NoService` for a program without a workload.

@@ -1,5 +1,6 @@
 //! The catalog entry of an [`App`], which isolates each run and repeats some.
 
+use std::borrow::Cow;
 use std::cell::Cell;
 
 use rehearsal_experiments::scenarios::{Request, load_text};
@@ -7,7 +8,7 @@ use rehearsal_sim::authoring::ClientServer;
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::divergence::Divergence;
 use rehearsal_sim::observe::{ObservedRun, Step, Window};
-use rehearsal_sim::plan::{Plan, RunOptions};
+use rehearsal_sim::plan::{Expect, Expectation, Plan, RunOptions};
 use rehearsal_sim::protocol::{Role as _, RoleInfo};
 use rehearsal_sim::record::{Record, RunSummary, Violation};
 use rehearsal_sim::script::ScriptDriver;
@@ -59,7 +60,19 @@ fn roles<A: App>() -> Vec<RoleInfo> {
     ]
 }
 
+/// A scenario with a workload and no expectation checks linearizability. It would otherwise pass
+/// whatever the replies are.
+fn with_default_check(plan: &Plan) -> Cow<'_, Plan> {
+    let mut plan = Cow::Borrowed(plan);
+    if plan.workload.is_some() && plan.expectations.is_empty() {
+        let (text, expect) = ("linearizable = true".to_owned(), Expect::Linearizable);
+        plan.to_mut().expectations.push(Expectation { text, expect, during: None });
+    }
+    plan
+}
+
 fn once<A: App>(plan: &Plan, seed: u64, options: &RunOptions, verbosity: Verbosity) -> Record {
+    let plan = &*with_default_check(plan);
     isolate(plan, seed, verbosity, || {
         let mut record = (const { engine::<A>().run })(plan, seed, options);
         Session::current().annotate(&mut record.head);
@@ -96,6 +109,7 @@ fn observed<A: App>(
     options: &RunOptions,
     window: Window,
 ) -> (Record, Vec<Step>) {
+    let plan = &*with_default_check(plan);
     let run = (const { engine::<A>().stage })(plan).observed_run();
     let run = run.expect("the engine records steps");
     let observe = || {

@@ -16,6 +16,7 @@ use crate::host::Host;
 use crate::panics;
 use crate::preempt::Preemption;
 use crate::session::{FOREIGN_THREAD, Session, Verbosity};
+use crate::spin::SpinDetector;
 
 /// The number of polls between two checks of tokio's timers.
 const BATCH: usize = 64;
@@ -29,6 +30,7 @@ pub(crate) struct EventLoop {
     runtime: Option<LocalEventLoop>,
     metrics: RuntimeMetrics,
     pool: BlockingPool,
+    spin: Arc<SpinDetector>,
     host: Host,
     clocks: Clocks,
     is_running: Arc<AtomicBool>,
@@ -39,7 +41,7 @@ impl EventLoop {
     pub(crate) fn new(
         host: &Host,
         clocks: Clocks,
-        (mut seed, preempts): (u64, bool),
+        (mut seed, preempts, spin_limit): (u64, bool, u64),
         main: impl Future<Output = ()> + 'static,
     ) -> EventLoop {
         let session = Session::current();
@@ -49,13 +51,8 @@ impl EventLoop {
         builder.rng_seed(RngSeed::from_bytes(&split_mix(&mut seed).to_le_bytes()));
         let mut pool =
             BlockingPool::new(&mut builder, split_mix(&mut seed), session.subscriber.clone());
-        let (preemption, verbosity) = (Preemption::new(seed, preempts), session.verbosity);
-        builder.on_before_task_poll(move |task| {
-            preemption.before_poll();
-            if verbosity == Verbosity::Polls {
-                log_poll(task);
-            }
-        });
+        let spin = Arc::new(SpinDetector::new(spin_limit));
+        hook_polls(&mut builder, Preemption::new(seed, preempts), spin.clone(), session.verbosity);
         builder.on_task_terminate(reject_real_io);
         let is_running = Arc::new(AtomicBool::new(true));
         builder.on_work_available(warn_of_outside_wakeups(session, host, is_running.clone()));
@@ -64,7 +61,15 @@ impl EventLoop {
         pool.start(runtime.handle());
         runtime.spawn_local(main);
         let metrics = runtime.handle().metrics();
-        EventLoop { runtime: Some(runtime), metrics, pool, host: host.clone(), clocks, is_running }
+        EventLoop {
+            runtime: Some(runtime),
+            metrics,
+            pool,
+            spin,
+            host: host.clone(),
+            clocks,
+            is_running,
+        }
     }
 
     /// Advances the clocks, calls `deliver`, and polls tasks until none is ready. Returns the time
@@ -101,7 +106,10 @@ impl EventLoop {
             }
             match runtime.next_sleep() {
                 Some(Duration::ZERO) => polls += runtime.tick(BATCH).max(1),
-                sleep => return sleep,
+                sleep => {
+                    self.spin.reset();
+                    return sleep;
+                }
             }
         }
         None
@@ -118,13 +126,30 @@ impl Drop for EventLoop {
     }
 }
 
-fn log_poll(task: &TaskMeta<'_>) {
-    let location = task.spawned_at();
-    let line = match location.file() == file!() {
-        true => "polls the main task".to_owned(),
-        false => format!("polls the task spawned at {location}"),
-    };
-    Host::try_current().inspect(|host| host.report(|output| output.logs.push(line)));
+fn hook_polls(
+    builder: &mut Builder,
+    preemption: Preemption,
+    spin: Arc<SpinDetector>,
+    verbosity: Verbosity,
+) {
+    let before = Arc::new(preemption);
+    let after = before.clone();
+    builder.on_before_task_poll(move |task| {
+        before.before_poll();
+        if verbosity == Verbosity::Polls
+            && let Some(host) = Host::try_current()
+        {
+            host.report(|output| output.logs.push(format!("polls {}", describe(task))));
+        }
+    });
+    builder.on_after_task_poll(move |task| spin.add(after.operations(), task));
+}
+
+pub(crate) fn describe(task: &TaskMeta<'_>) -> String {
+    match task.spawned_at() {
+        location if location.file() == file!() => "the main task".to_owned(),
+        location => format!("the task spawned at {location}"),
+    }
 }
 
 /// Fails the run if a task belonged to `tokio::fs`. Real files survive simulated crashes and are

@@ -46,6 +46,7 @@ mod preempt;
 mod process;
 mod repeat;
 mod session;
+mod spin;
 
 pub use app::{App, Node};
 pub use calls::{Call, Calls};

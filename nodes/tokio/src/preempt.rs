@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::task::{Context, Poll, Waker};
 
 use rehearsal_tokio_overrides::split_mix;
-use tokio::task::coop::poll_proceed;
+use tokio::task::coop::{has_budget_remaining, poll_proceed};
 
 /// tokio's budget for one poll.
 const BUDGET: u64 = 128;
@@ -21,26 +21,34 @@ const RATES: [u64; 4] = [0, 4, 16, 64];
 pub(crate) struct Preemption {
     rate: u64,
     rng: AtomicU64,
+    /// The budget that the current poll started with.
+    budget: AtomicU64,
 }
 
 impl Preemption {
     pub(crate) fn new(mut seed: u64, is_enabled: bool) -> Preemption {
         let rate = RATES[usize::from(split_mix(&mut seed).to_le_bytes()[0]) % RATES.len()];
-        Preemption { rate: if is_enabled { rate } else { 0 }, rng: AtomicU64::new(seed) }
+        let rate = if is_enabled { rate } else { 0 };
+        Preemption { rate, rng: AtomicU64::new(seed), budget: AtomicU64::new(BUDGET) }
     }
 
     pub(crate) fn before_poll(&self) {
         let mut state = self.rng.load(Relaxed);
         let random = split_mix(&mut state);
         self.rng.store(state, Relaxed);
-        if random % 256 >= self.rate {
-            return;
-        }
+        let budget = if random % 256 < self.rate { (random >> 8) % MAX_OPERATIONS } else { BUDGET };
+        self.budget.store(budget, Relaxed);
         let mut context = Context::from_waker(Waker::noop());
-        for _ in (random >> 8) % MAX_OPERATIONS..BUDGET {
+        for _ in budget..BUDGET {
             if let Poll::Ready(operation) = poll_proceed(&mut context) {
                 operation.made_progress();
             }
         }
+    }
+
+    /// A lower bound on the work of the poll that has just ended. tokio reveals only whether the
+    /// budget ran out.
+    pub(crate) fn operations(&self) -> u64 {
+        if has_budget_remaining() { 1 } else { 1 + self.budget.load(Relaxed) }
     }
 }

@@ -80,7 +80,8 @@ impl<A: App> Protocol for Process<A> {
                 None => run_server::<A>(node).await,
             }
         };
-        let event_loop = EventLoop::new(&host, clocks(fx), (fx.pick(u64::MAX), A::PREEMPT), main);
+        let event_loop =
+            EventLoop::new(&host, clocks(fx), (fx.pick(u64::MAX), A::PREEMPT, A::SPIN_LIMIT), main);
         let mut process =
             Process { event_loop, host, calls, wake_at: None, status: NodeStatus::NONE };
         process.turn(fx, |_, _| {});

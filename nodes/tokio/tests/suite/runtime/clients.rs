@@ -62,6 +62,21 @@ fn each_key_is_checked_as_a_register() {
 }
 
 #[test]
+fn a_scenario_without_expectations_checks_linearizability() {
+    let text = |program| {
+        let workload = "workload = { rate = '50/s', keys = 2 }";
+        format!("protocol = 'local'\nduration = '1s'\nlocal.program = {program}\n{workload}")
+    };
+    check(&text(WORKS), 0..3, &[entry::<Local>()]);
+    let panic = std::panic::catch_unwind(|| check(&text(SHARES_KEYS), 0..3, &[entry::<Local>()]));
+    let failure = panic.unwrap_err().downcast::<String>().unwrap();
+    assert!(
+        failure.contains("violated: linearizable") && failure.contains("smallest"),
+        "{failure}"
+    );
+}
+
+#[test]
 fn an_error_is_an_unknown_outcome_and_restarts_the_client() {
     let head = local(FAILS).head;
     assert!(head.operations.called > 20);

@@ -53,6 +53,35 @@ fn a_panic_in_any_task_is_a_violation_with_its_location() {
 }
 
 #[test]
+fn a_task_that_spins_is_named() {
+    use rehearsal_tokio::net::{TcpListener, TcpStream};
+    use tokio::io::AsyncReadExt as _;
+
+    let ignores_eof = violation(|_| async {
+        let listener = TcpListener::bind("0.0.0.0:80").await?;
+        drop(TcpStream::connect("n1:80").await?);
+        let (mut stream, _) = listener.accept().await?;
+        tokio::spawn(async move { while stream.read(&mut [0]).await.is_ok() {} });
+        std::future::pending().await
+    });
+    assert!(ignores_eof.contains(&format!("the task spawned at {}", file!())), "{ignores_eof}");
+    assert!(ignores_eof.contains("spins"), "{ignores_eof}");
+}
+
+#[test]
+fn work_between_waits_is_not_spinning() {
+    super::finishes(|_| async {
+        for _ in 0..3 {
+            for _ in 0..100_000 {
+                tokio::task::coop::consume_budget().await;
+            }
+            sleep(millis(1)).await;
+        }
+        Ok(())
+    });
+}
+
+#[test]
 fn real_sockets_and_files_name_their_replacement() {
     let socket =
         violation(|_| async { tokio::net::UdpSocket::bind("127.0.0.1:0").await.map(drop) });
