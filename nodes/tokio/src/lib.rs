@@ -47,6 +47,7 @@ mod process;
 mod repeat;
 mod session;
 mod spin;
+mod tally;
 
 pub use app::{App, Node};
 pub use calls::{Call, Calls};

@@ -17,7 +17,7 @@ use rehearsal_sim::invariant::Invariant;
 use rehearsal_sim::protocol::{
     Boot, ConnectionEvent, Defect, Input, NodeId, NodeStatus, Protocol, StreamId,
 };
-use rehearsal_sim::service::{Operation, Service};
+use rehearsal_sim::service::{Operation, Outcome, Service};
 use rehearsal_sim::time::Span;
 use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_tokio_overrides::{Clocks, has_started_thread};
@@ -111,6 +111,7 @@ impl<A: App> Protocol for Process<A> {
             }
             Input::Call { id, operation } => {
                 let calls = self.calls.clone().expect("only clients receive calls");
+                lock(&Session::current().tally).call(id, operation.kind());
                 self.turn(fx, |_, _| calls.push(id, operation));
             }
         }
@@ -163,6 +164,9 @@ impl<A: App> Protocol for Process<A> {
             session.warn(FOREIGN_THREAD);
         }
         lock(&session.warnings).iter().for_each(|text| run.warn(text));
+        if lock(&session.tally).is_one_sided() {
+            run.unchecked(&["linearizable"], "only one kind of operation ever succeeded");
+        }
         // Without a workload, the clients' functions are the run's job.
         let clients = lock(&session.clients);
         if !has_workload::<A>() && !clients.is_empty() {
@@ -187,6 +191,7 @@ impl<A: App> Process<A> {
         self.host.fs().flush(fx);
         self.host.net().flush(fx);
         for (id, outcome) in self.calls.iter().flat_map(Calls::take_outcomes) {
+            lock(&Session::current().tally).end(id, matches!(outcome, Outcome::Ok(_)));
             fx.reply(id, outcome);
         }
         self.set_wake_timer(sleep, fx);

@@ -11,6 +11,7 @@ use rehearsal_sim::record::{RunSummary, ViolationKind};
 use tracing_core::Dispatch;
 
 use crate::host::lock;
+use crate::tally::Tally;
 use crate::{logs, panics};
 
 /// Large enough for the futures of an unoptimized build.
@@ -35,6 +36,7 @@ pub(crate) struct Session {
     /// For each client that has started, whether its latest process has finished.
     pub(crate) clients: Mutex<BTreeMap<NodeId, bool>>,
     pub(crate) warnings: Mutex<BTreeSet<&'static str>>,
+    pub(crate) tally: Mutex<Tally>,
     returns: Mutex<BTreeMap<&'static str, String>>,
 }
 
@@ -85,10 +87,17 @@ pub(crate) fn isolate<T: Send>(
 ) -> T {
     panics::install_hook();
     let subscriber = logs::subscriber(verbosity);
-    let (clients, warnings, returns) = Default::default();
+    let (clients, warnings, tally, returns) = Default::default();
     let allows_errors = allows_errors(plan);
-    let session =
-        Arc::new(Session { verbosity, allows_errors, subscriber, clients, warnings, returns });
+    let session = Arc::new(Session {
+        verbosity,
+        allows_errors,
+        subscriber,
+        clients,
+        warnings,
+        tally,
+        returns,
+    });
     let body = || {
         rehearsal_tokio_overrides::seed_entropy(seed);
         CURRENT.with(|current| _ = current.set(session.clone()));

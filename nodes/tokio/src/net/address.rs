@@ -170,6 +170,7 @@ pub(super) fn first_success<T>(
 pub async fn lookup_host<T: ToSocketAddrs>(
     host: T,
 ) -> io::Result<impl Iterator<Item = SocketAddr>> {
+    tokio::task::coop::consume_budget().await;
     Ok(host.resolve_in_simulation()?.into_iter())
 }
 

@@ -28,6 +28,8 @@ pub struct TcpStream {
 impl TcpStream {
     /// Connects to an address such as `n2:80`, which takes one round trip.
     pub async fn connect<A: ToSocketAddrs>(address: A) -> io::Result<TcpStream> {
+        // Without this, a loop that retries an unknown host would never yield.
+        tokio::task::coop::consume_budget().await;
         let mut error = None;
         for address in address.resolve_in_simulation()? {
             match TcpSocket::for_address(address)?.connect(address).await {

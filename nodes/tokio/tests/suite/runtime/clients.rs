@@ -29,7 +29,7 @@ impl App for Local {
             let (MapOp::Get(key) | MapOp::Put(key, _)) = operation;
             let value = &mut values[usize::from(key == 1 && program != SHARES_KEYS)];
             match (program, operation) {
-                (FAILS, _) => return Err(io::Error::other("reset")),
+                (FAILS, _) | (READS_FAIL, MapOp::Get(_)) => return Err(io::Error::other("reset")),
                 (HANGS, _) => pending().await,
                 (_, MapOp::Get(_)) => return Ok(RegisterReply::Value(*value)),
                 (_, MapOp::Put(_, new)) => *value = Some(new),
@@ -48,6 +48,7 @@ const SHARES_KEYS: usize = 1;
 const FAILS: usize = 2;
 const HANGS: usize = 3;
 const CANNOT_CONNECT: usize = 4;
+const READS_FAIL: usize = 5;
 
 fn local(program: usize) -> Record {
     let workload = "workload = { rate = '50/s', keys = 2, stop = '1s' }";
@@ -59,6 +60,13 @@ fn local(program: usize) -> Record {
 fn each_key_is_checked_as_a_register() {
     assert_eq!(local(WORKS).head.verdict, RunVerdict::Pass);
     assert_eq!(local(SHARES_KEYS).head.violations[0].property, "linearizable");
+}
+
+#[test]
+fn writes_alone_do_not_show_linearizability() {
+    let head = local(READS_FAIL).head;
+    assert!(head.operations.ok > 5);
+    assert_eq!(head.verdict, RunVerdict::Inconclusive);
 }
 
 #[test]

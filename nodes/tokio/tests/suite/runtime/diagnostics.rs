@@ -66,6 +66,11 @@ fn a_task_that_spins_is_named() {
     });
     assert!(ignores_eof.contains(&format!("the task spawned at {}", file!())), "{ignores_eof}");
     assert!(ignores_eof.contains("spins"), "{ignores_eof}");
+    let reconnects = violation(|_| async {
+        while TcpStream::connect("unknown:80").await.is_err() {}
+        Ok(())
+    });
+    assert!(reconnects.contains("spins"), "{reconnects}");
 }
 
 #[test]
