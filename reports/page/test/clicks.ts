@@ -45,11 +45,13 @@ async function open(hash = ""): Promise<number> {
   await page.goto(address + hash);
   await page.waitForSelector("#replay[data-ready=yes]");
   const after = await computed();
+  // A narrated run opens on the stage, which the playground's tests cover.
+  if (await page.$("#replay.staged")) await page.click(".theatre [data-does=diagram]");
   return after >= before ? after - before : after;
 }
 
 const place = (from: Page) => from.evaluate(() => document.querySelector(".replay .told time")!.textContent + location.hash);
-const press = (does: string) => page.click(`[data-does="${does}"]`);
+const press = (does: string) => page.click(`[data-does="${does}"]:visible`);
 
 /** Presses a button and sees that it changed the place. */
 async function moves(does: string): Promise<void> {
@@ -59,7 +61,7 @@ async function moves(does: string): Promise<void> {
 }
 
 const opened = [await open(), await open(), await open()].sort((a, b) => a - b)[1]!;
-const all = await page.$$eval("[data-does]", (buttons) => buttons.filter((of) => !(of as HTMLButtonElement).disabled).map((of) => (of as HTMLElement).dataset["does"]!));
+const all = await page.$$eval("[data-does]:visible", (buttons) => buttons.filter((of) => !(of as HTMLButtonElement).disabled).map((of) => (of as HTMLElement).dataset["does"]!));
 const tried = new Set<string>();
 const jumps = ["back", "step", ...all.filter((does) => does.startsWith("next-")), "violation"].filter((does) => all.includes(does));
 for (const does of jumps) {
@@ -104,8 +106,9 @@ tried.add("play");
 await press("full");
 assert.equal(await page.$eval("#replay", (section) => Math.round(section.getBoundingClientRect().height)), 1000);
 await page.keyboard.press("ArrowRight");
+assert.ok(await page.$("#replay.full.staged"), "Present shows the stage");
 await page.keyboard.press("Escape");
-assert.equal(await pressed("full"), "false");
+assert.equal(await page.$("#replay:is(.full, .staged)"), null);
 tried.add("full");
 assert.deepEqual(all.filter((does) => !tried.has(does)), [], "buttons that nobody tried");
 
