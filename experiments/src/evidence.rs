@@ -7,6 +7,11 @@ use rehearsal_sim::assessment::JobStatus;
 use rehearsal_sim::record::{Check, CheckStatus, RunSummary, RunVerdict};
 use serde::{Deserialize, Serialize};
 
+use crate::text::escape_controls;
+
+/// A test prints at most this many warnings. Those that quote errors can all differ.
+const MAX_WARNINGS: usize = 10;
+
 /// Whether a run is inconclusive only because expectations had nothing to examine. Generated faults
 /// cause that by chance, so it is enough that some run exercises each expectation. Returns `false`
 /// if an expected violation is missing or a job did not complete, because every run must meet those
@@ -109,5 +114,22 @@ impl Totals {
     /// Formats each warning with its frequency. `runs` is the total number of runs.
     pub fn warning_lines(&self, runs: u64) -> impl Iterator<Item = String> {
         self.warnings.iter().map(move |(text, count)| format!("{text} (in {count} of {runs} runs)"))
+    }
+
+    /// The warnings that a test of a harness prints, each after a line break.
+    ///
+    /// Generated faults cause most warnings by chance. With them, a warning counts only if it is about
+    /// `the program`, or reports in more than a quarter of the runs that `no` operation of some kind
+    /// succeeded or `nothing` was checked.
+    pub(crate) fn test_warnings(&self, runs: u64, is_generated: bool) -> String {
+        let is_shown = |line: &str, count: u64| {
+            let is_frequent = count * 4 > runs && line.starts_with("no");
+            !is_generated || is_frequent || line.starts_with("the program ")
+        };
+        let all = self.warning_lines(runs).zip(self.warnings.values());
+        all.filter(|(line, count)| is_shown(line, **count))
+            .take(MAX_WARNINGS)
+            .flat_map(|(line, _)| ["\n  warning: ".to_owned(), escape_controls(&line)])
+            .collect()
     }
 }

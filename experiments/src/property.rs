@@ -1,12 +1,14 @@
 //! Property tests over scenarios and seeds, for `#[test]` functions.
 
+use std::io::Write as _;
+
 use rehearsal_scenarios::shrink::{Budget, Runner, ShrinkError, Shrunk};
 use rehearsal_scenarios::{Loaded, Request, Variants, load_all, load_all_text, load_text};
 use rehearsal_sim::catalog::Entry;
 #[cfg(feature = "prop")]
 use rehearsal_sim::plan::FaultCheck;
 use rehearsal_sim::plan::{Plan, RunOptions};
-use rehearsal_sim::record::{Record, RunSummary};
+use rehearsal_sim::record::{Record, RunSummary, Violation, ViolationKind};
 
 use crate::case::{CaseOutcome, InconclusiveRuns, inconclusive_error, sets_bug_key};
 use crate::determinism::{self, REPEAT_INTERVAL};
@@ -16,8 +18,8 @@ pub(crate) use crate::reproduce::Source;
 use crate::text::{counted, escape_controls, plain};
 use crate::{page, violations};
 
-/// The shrinking budget of a failed test. It is small because proptest reruns failures many times.
-pub(crate) const BUDGET: Budget = Budget { runs: 600, events: 600_000 };
+/// The environment variable that sets the shrinking budget of a failed test.
+const SHRINK_RUNS: &str = "REHEARSAL_SHRINK_RUNS";
 
 /// The name of a scenario that is given as text.
 const IN_MEMORY: &str = "the scenario below";
@@ -33,7 +35,7 @@ const IN_MEMORY: &str = "the scenario below";
 /// some seed must reach it.
 #[track_caller]
 pub fn check(scenario: &str, seeds: impl IntoIterator<Item = u64>, catalog: &[Entry]) {
-    if let Err(failure) = check_text(scenario, &mut seeds.into_iter(), catalog, Some(BUDGET)) {
+    if let Err(failure) = check_text(scenario, &mut seeds.into_iter(), catalog, true) {
         panic!("{failure}");
     }
 }
@@ -54,7 +56,7 @@ pub fn try_check(
     seeds: impl IntoIterator<Item = u64>,
     catalog: &[Entry],
 ) -> Result<(), String> {
-    check_text(scenario, &mut seeds.into_iter(), catalog, None)
+    check_text(scenario, &mut seeds.into_iter(), catalog, false)
 }
 
 /// Searches for the smallest scenario that violates the same property as `scenario` does with
@@ -100,26 +102,50 @@ pub fn shrink_loaded(
     rehearsal_scenarios::shrink::shrink(loaded, seed, catalog, budget, &mut Plain(loaded.entry))
 }
 
-/// The minimized scenario as part of a failure message; empty if there is none.
-fn smaller(loaded: &Loaded, head: &RunSummary, search: Search<'_>) -> String {
-    let Some((catalog, budget)) = search else { return String::new() };
-    match shrink_loaded(loaded, head.seed, catalog, budget) {
-        Ok(small) => {
-            format!("\nthe smallest scenario found with the same violation:\n\n{}", small.text)
-        }
-        Err(_) => String::new(),
-    }
+/// Whether a task of a harness spins. Such a run is slow although it has few events.
+pub(crate) fn is_spin(violation: &Violation) -> bool {
+    violation.kind == ViolationKind::Panic && violation.property == "livelock"
 }
 
-/// The catalog and budget for shrinking, if it is enabled.
-type Search<'a> = Option<(&'a [Entry], Budget)>;
+/// The shrinking budget of a failed test. It is small because proptest reruns failures many times.
+pub(crate) fn budget(violation: &Violation) -> Budget {
+    let runs = match std::env::var(SHRINK_RUNS) {
+        Ok(text) if !text.is_empty() => {
+            text.parse().unwrap_or_else(|_| panic!("{SHRINK_RUNS} is not a number: {text:?}"))
+        }
+        _ if is_spin(violation) => 12,
+        _ => 600_u64,
+    };
+    Budget { runs, events: runs.max(600).saturating_mul(1_000) }
+}
+
+/// A line that explains how to raise the budget; empty unless shrinking used it up.
+pub(crate) fn budget_hint(small: &Shrunk, budget: Budget) -> String {
+    if small.spent.runs < budget.runs && small.spent.events < budget.events {
+        return String::new();
+    }
+    let more = budget.runs.saturating_mul(10);
+    format!("hint: shrinking used up its budget. To raise it, set {SHRINK_RUNS}={more}\n")
+}
+
+/// The minimized scenario as part of a failure message; empty if there is none.
+fn smaller(loaded: &Loaded, head: &RunSummary, search: Search<'_>) -> String {
+    let Some(catalog) = search else { return String::new() };
+    let budget = budget(&head.violations[0]);
+    let Ok(small) = shrink_loaded(loaded, head.seed, catalog, budget) else { return String::new() };
+    let hint = budget_hint(&small, budget);
+    format!("\n{hint}the smallest scenario found with the same violation:\n\n{}", small.text)
+}
+
+/// The catalog for shrinking, if it is enabled.
+type Search<'a> = Option<&'a [Entry]>;
 
 #[track_caller]
 fn check_text(
     scenario: &str,
     seeds: &mut dyn Iterator<Item = u64>,
     catalog: &[Entry],
-    budget: Option<Budget>,
+    shrinks: bool,
 ) -> Result<(), String> {
     let variants = match load_all_text(scenario.as_bytes(), &Request::of(IN_MEMORY), catalog) {
         Ok(variants) => variants,
@@ -130,8 +156,7 @@ fn check_text(
             ));
         }
     };
-    let search = budget.map(|budget| (catalog, budget));
-    check_points(&variants, seeds, Source::Text(scenario), search)
+    check_points(&variants, seeds, Source::Text(scenario), shrinks.then_some(catalog))
 }
 
 /// Like [`check`], for a scenario file (relative to the crate under test) or a bundled scenario
@@ -143,8 +168,7 @@ fn check_text(
 pub fn check_file(source: &str, seeds: impl IntoIterator<Item = u64>, catalog: &[Entry]) {
     let result = match load_all(&Request::of(source), catalog) {
         Ok(variants) => {
-            let search = Some((catalog, BUDGET));
-            check_points(&variants, &mut seeds.into_iter(), Source::File(source), search)
+            check_points(&variants, &mut seeds.into_iter(), Source::File(source), Some(catalog))
         }
         Err(report) => Err(format!("{source} is not a valid scenario:\n{report}")),
     };
@@ -199,7 +223,7 @@ fn check_seeds(
     search: Search<'_>,
 ) -> Result<Option<String>, String> {
     let (mut count, mut evidence, mut misses) = (0, Totals::default(), InconclusiveRuns::default());
-    let mut faults_acted = false;
+    let (mut faults_acted, mut is_harness) = (false, false);
     let point = loaded.point.as_ref().map(|point| point.number);
     for seed in seeds {
         count += 1;
@@ -221,6 +245,7 @@ fn check_seeds(
         let head = &record.head;
         evidence.add(&Totals::of(head));
         faults_acted |= !head.only_missed_faults();
+        is_harness |= head.harness().is_some();
         let reproduce = || source.reproduce(head, point);
         let case = CaseOutcome::of(&loaded.entry, &plan, head, loaded.swarm.is_some());
         if let CaseOutcome::Violated(..) = case {
@@ -239,6 +264,11 @@ fn check_seeds(
         return Ok(Some("there are no seeds to run".to_owned()));
     }
     let runs = format!("{} of {}", counted(count, "seed"), loaded.plan.title);
+    let warnings = evidence.test_warnings(count, loaded.swarm.is_some());
+    if is_harness && search.is_some() && !warnings.is_empty() {
+        // The test harness would hide `eprintln!` in a passing test.
+        _ = writeln!(std::io::stderr(), "{}:{warnings}", escape_controls(&runs));
+    }
     Ok(misses.why_inconclusive(is_bug_search(&loaded.plan), &runs).or_else(|| {
         if !faults_acted {
             return Some(format!("inconclusive: a fault had no effect in each of {runs}\n"));

@@ -30,7 +30,7 @@ impl Sizes {
     }
 
     /// Reads the directive from a scenario or a file that it extends. The result is empty if the
-    /// directive is malformed, or if an earlier release generated the file without one.
+    /// directive is not JSON, or if an earlier release generated the file without one.
     pub(crate) fn read(sources: &Sources) -> Option<Sizes> {
         let mut lines = sources.0.iter().flat_map(|source| source.text.lines());
         match lines.clone().find_map(|line| line.strip_prefix(DIRECTIVE)) {
@@ -49,6 +49,9 @@ impl Sizes {
 
 impl fmt::Display for Sizes {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{DIRECTIVE} {}", json!(self.0))
+        match self.0.is_empty() {
+            true => write!(f, "{DIRECTIVE} shrinking keeps the node count of the first role"),
+            false => write!(f, "{DIRECTIVE} {}", json!(self.0)),
+        }
     }
 }

@@ -138,7 +138,7 @@ pub(super) fn run(
     }
     if evidence.properties.values().chain(evidence.expectations.values()).all(|all| all.runs == 0) {
         let reason = format!("inconclusive: nothing was checked in {cases} generated scenarios");
-        return Err(TestFailure::inconclusive(reason));
+        return Err(TestFailure::inconclusive(reason + &coverage.warnings()));
     }
     Ok(coverage)
 }

@@ -33,6 +33,7 @@ pub struct Coverage {
     /// run.
     pub(super) missed_tables: Vec<usize>,
     protocol: &'static str,
+    is_harness: bool,
     pub(super) evidence: Totals,
 }
 
@@ -51,6 +52,11 @@ impl Coverage {
     /// Whether nothing was missed.
     pub fn is_complete(&self) -> bool {
         self.gaps().next().is_none()
+    }
+
+    /// The warnings of a harness's runs, each after a line break.
+    pub(super) fn warnings(&self) -> String {
+        if self.is_harness { self.evidence.test_warnings(self.runs, true) } else { String::new() }
     }
 
     fn gaps(&self) -> impl Iterator<Item = (&'static str, String)> {
@@ -87,6 +93,7 @@ impl Coverage {
         // The message kinds of a harness are its own packets, which the program need not all use.
         if record.head.harness().is_some() {
             self.missed_messages.clear();
+            self.is_harness = true;
         }
         for row in record.trace.rows() {
             let kind = match row.kind {
@@ -110,6 +117,7 @@ impl fmt::Display for Coverage {
         write!(f, "{}: {} generated scenario{plural} passed", self.protocol, self.cases)?;
         let share = (100 * self.useful_runs).checked_div(self.runs).unwrap_or(0);
         write!(f, " in {}, of which {share} % did useful work", counted(self.runs, "run"))?;
-        self.gaps().try_for_each(|(label, names)| write!(f, "\n  {label}: {names}"))
+        self.gaps().try_for_each(|(label, names)| write!(f, "\n  {label}: {names}"))?;
+        f.write_str(&self.warnings())
     }
 }

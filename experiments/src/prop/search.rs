@@ -95,7 +95,10 @@ impl Search {
             (Err(TestError::Fail(why, case)), ..) => panic!("{why}\n\n{}", case.text()),
             (Ok(()), ..) => misses.why_inconclusive(config.has_bug(), &runs).or_else(|| {
                 let name = coverage.evidence.unexercised()?;
-                Some(format!("inconclusive: `{name}` examined nothing in {runs}"))
+                Some(format!(
+                    "inconclusive: `{name}` examined nothing in {runs}{}",
+                    coverage.warnings()
+                ))
             }),
         };
         reason.map(TestFailure::inconclusive).map_or(Ok(coverage), Err)
@@ -205,7 +208,7 @@ impl Counterexample {
     /// planted bug, its control run (without the bug) must show at least as clearly that the bug is
     /// the cause.
     fn shrink_to(&mut self, case: &dyn Generated, catalog: &[Entry]) -> bool {
-        if self.runs_left == 0 || !self.is_repeatable() {
+        if self.runs_left == 0 || !self.is_repeatable() || property::is_spin(&self.violation) {
             return false;
         }
         self.runs_left -= 1;
@@ -226,10 +229,13 @@ impl Counterexample {
     fn minimize(self, cases: u32, catalog: &[Entry]) -> TestFailure {
         let (property, is_repeatable) = (&self.violation.property, self.is_repeatable());
         let seed = property::load_case(&self.text, catalog).map_or(0, |(.., seed)| seed);
-        let shrink = || crate::shrink(&self.text, seed, catalog, property::BUDGET);
-        let text = match is_repeatable.then(shrink) {
-            Some(Ok(small)) if small.violation.property == *property => small.text,
-            _ => self.text,
+        let budget = property::budget(&self.violation);
+        let shrink = || crate::shrink(&self.text, seed, catalog, budget);
+        let (hint, text) = match is_repeatable.then(shrink) {
+            Some(Ok(small)) if small.violation.property == *property => {
+                (property::budget_hint(&small, budget), small.text)
+            }
+            _ => (String::new(), self.text),
         };
         let run = Run::of(&text, catalog, false).ok();
         let Some((failure, run)) = run.and_then(|run| Some((run.failure(&text)?, run))) else {
@@ -238,19 +244,19 @@ impl Counterexample {
             ));
         };
         let minimized = if is_repeatable { " and was minimized" } else { "" };
-        let message = format!("generated scenario {cases} failed{minimized}.\n\n{failure}");
+        let message = format!("generated scenario {cases} failed{minimized}.\n{hint}\n{failure}");
         let mut failure = TestFailure::violated(message, &run.record.head, text, None);
         failure.case = Some(cases);
         failure
     }
 }
 
-/// Panics on a failure, and prints any gaps in the coverage.
+/// Panics on a failure, and prints any gaps in the coverage and any warnings.
 #[track_caller]
 pub(super) fn conclude(result: Result<Coverage, String>) {
     match result {
         Err(failure) => panic!("{failure}"),
-        Ok(coverage) if coverage.is_complete() => {}
+        Ok(coverage) if coverage.is_complete() && coverage.warnings().is_empty() => {}
         // Write to stderr directly, because the test harness hides the `eprintln!` output of a
         // passing test.
         Ok(coverage) => drop(writeln!(std::io::stderr(), "{coverage}")),

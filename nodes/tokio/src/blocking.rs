@@ -82,10 +82,13 @@ impl BlockingPool {
         _ = self.open.send((host.clone(), clocks));
         set_clocks(None);
         if arrived.recv_timeout(PATIENCE).is_err() {
-            host.fail(format!(
-                "a `spawn_blocking` task ran for {PATIENCE:?} of real time. The simulation is \
+            host.fail(
+                "unsupported",
+                format!(
+                    "a `spawn_blocking` task ran for {PATIENCE:?} of real time. The simulation is \
                  paused while it runs, so it must not wait for tasks, timers, sockets or files"
-            ));
+                ),
+            );
         }
         set_clocks(Some(clocks));
     }

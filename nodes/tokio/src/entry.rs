@@ -1,7 +1,6 @@
 //! The catalog entry of an [`App`], which isolates each run and repeats some.
 
 use std::borrow::Cow;
-use std::cell::Cell;
 
 use rehearsal_experiments::scenarios::{Request, load_text};
 use rehearsal_sim::authoring::ClientServer;
@@ -10,11 +9,12 @@ use rehearsal_sim::divergence::Divergence;
 use rehearsal_sim::observe::{ObservedRun, Step, Window};
 use rehearsal_sim::plan::{Expect, Expectation, Plan, RunOptions};
 use rehearsal_sim::protocol::{Role as _, RoleInfo};
-use rehearsal_sim::record::{Record, RunSummary, Violation};
+use rehearsal_sim::record::{Measured, Record, RunVerdict, Violation};
 use rehearsal_sim::script::ScriptDriver;
 
 use crate::app::App;
 use crate::process::Process;
+use crate::programs::has_workload;
 use crate::session::{Session, Verbosity, isolate};
 use crate::{logs, repeat};
 
@@ -71,11 +71,28 @@ fn with_default_check(plan: &Plan) -> Cow<'_, Plan> {
     plan
 }
 
+/// Adds what the engine cannot know to a run's record.
+fn finish<A: App>(plan: &Plan, record: &mut Record) {
+    let session = Session::current();
+    session.annotate(record);
+    session.check_setup(record);
+    let head = &mut record.head;
+    if has_workload::<A>() && plan.expectations.is_empty() && head.verdict == RunVerdict::Pass {
+        let (expect, measured) = ("something is checked", "add a `[workload]` or an `[[expect]]`");
+        head.expectations.push(Measured {
+            expect: expect.into(),
+            measured: measured.into(),
+            holds: None,
+        });
+        head.verdict = RunVerdict::Inconclusive;
+    }
+}
+
 fn once<A: App>(plan: &Plan, seed: u64, options: &RunOptions, verbosity: Verbosity) -> Record {
     let plan = &*with_default_check(plan);
     isolate(plan, seed, verbosity, || {
         let mut record = (const { engine::<A>().run })(plan, seed, options);
-        Session::current().annotate(&mut record.head);
+        finish::<A>(plan, &mut record);
         record
     })
 }
@@ -90,9 +107,12 @@ fn checked<A: App>(plan: &Plan, seed: u64, options: &RunOptions) -> Record {
         logs::print(&record);
         return record;
     }
+    let is_first = repeat::is_first::<A>();
     let mut record = run(options, Verbosity::Quiet);
     if repeat::is_due(seed) || is_compared {
         repeat::compare(&mut record, &run(options, Verbosity::Quiet), &run);
+    } else if is_first {
+        repeat::warn_if_different(&record, &run(options, Verbosity::Quiet));
     }
     record
 }
@@ -115,29 +135,19 @@ fn observed<A: App>(
     let observe = || {
         isolate(plan, seed, Verbosity::Quiet, || {
             let (mut record, steps) = run(plan, seed, options, window);
-            Session::current().annotate(&mut record.head);
+            finish::<A>(plan, &mut record);
             (record, steps)
         })
     };
+    let is_first = repeat::is_first::<A>();
     let (mut record, steps) = observe();
     if repeat::is_due(seed) {
         let run = |options: &RunOptions, verbosity| once::<A>(plan, seed, options, verbosity);
         repeat::compare(&mut record, &observe().0, &run);
+    } else if is_first {
+        repeat::warn_if_different(&record, &observe().0);
     }
-    explain_first_idle_run(&record.head);
     (record, steps)
-}
-
-/// Prints the errors of the first run in which no operation succeeds. A search in which none ever
-/// does is inconclusive, and names no cause itself.
-fn explain_first_idle_run(head: &RunSummary) {
-    thread_local!(static IS_EXPLAINED: Cell<bool> = const { Cell::new(false) });
-    let undecided = head.expectations.iter().find(|one| one.holds.is_none());
-    if let Some(undecided) = undecided.filter(|_| head.operations.ok == 0)
-        && !IS_EXPLAINED.replace(true)
-    {
-        eprintln!("in a run with seed {}: {}", head.seed, undecided.measured);
-    }
 }
 
 fn stage<A: App>(_: &Plan) -> Box<dyn ScriptDriver + '_> {

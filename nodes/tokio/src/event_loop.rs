@@ -80,7 +80,7 @@ impl EventLoop {
         self.clocks = clocks;
         catch_unwind(AssertUnwindSafe(|| self.poll(elapsed, deliver))).unwrap_or_else(|panic| {
             // The panic hook has recorded a better description, unless the program replaced it.
-            self.host.fail(panics::text(&*panic).to_owned());
+            self.host.fail("panicked", format!("a task panicked: {}", panics::text(&*panic)));
             None
         })
     }
@@ -161,9 +161,9 @@ fn reject_real_io(task: &TaskMeta<'_>) {
         && folders.nth(1).is_some_and(is_tokio)
         && let Some(host) = Host::try_current()
     {
-        let message = "a simulated node used the real disk: replace `tokio::fs` with \
+        let message = "a task used the real disk: replace `tokio::fs` with \
                        `rehearsal_tokio::fs`";
-        host.fail(message.to_owned());
+        host.fail("unsupported", message.to_owned());
     }
 }
 
@@ -179,6 +179,6 @@ fn warn_of_outside_wakeups(
         _ if !is_running.load(Relaxed) => {}
         None => session.warn(FOREIGN_THREAD),
         Some(waker) if waker.id() == id => {}
-        Some(_) => session.warn("a node woke a task of another node through shared memory"),
+        Some(_) => session.warn("the program shares memory: a node woke a task of another node"),
     }
 }

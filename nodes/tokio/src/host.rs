@@ -40,8 +40,8 @@ pub(crate) struct Output {
     pub(crate) logs: Vec<String>,
     pub(crate) counts: Vec<(&'static str, u64)>,
     pub(crate) status: Option<NodeStatus>,
-    /// The description of the first panic.
-    pub(crate) panic: Option<String>,
+    /// The property and the description of the first violation, as the engine expects them.
+    pub(crate) violation: Option<(&'static str, String)>,
     pub(crate) exit: Option<&'static str>,
 }
 
@@ -117,16 +117,16 @@ impl Host {
         self.0.has_output.store(true, Relaxed);
     }
 
-    /// Ends the run with a violation after this step, unless an earlier panic does.
-    pub(crate) fn fail(&self, description: String) {
-        self.report(|output| _ = output.panic.get_or_insert(description));
+    /// Ends the run with a violation after this step, unless an earlier one does.
+    pub(crate) fn fail(&self, property: &'static str, description: String) {
+        self.report(|output| _ = output.violation.get_or_insert((property, description)));
     }
 
-    /// Whether the process has exited or panicked in this step.
+    /// Whether the process has exited or failed in this step.
     pub(crate) fn has_ended(&self) -> bool {
         self.0.has_output.load(Relaxed) && {
             let output = lock(&self.0.output);
-            output.exit.is_some() || output.panic.is_some()
+            output.exit.is_some() || output.violation.is_some()
         }
     }
 

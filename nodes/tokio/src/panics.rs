@@ -9,6 +9,8 @@ use crate::host::Host;
 
 /// Part of tokio's message when a program opens a real socket or installs a signal handler.
 const NO_DRIVER: [&str; 2] = ["IO is disabled", "no signal driver running"];
+const REAL_SOCKET: &str = "a task used a real socket or signal: replace `tokio::net` with \
+    `rehearsal_tokio::net`, and `tokio::signal` with `Node::terminated`";
 
 /// Installs a hook that reports panics of simulated nodes to their host, and passes others to the
 /// previous hook.
@@ -18,15 +20,13 @@ pub(crate) fn install_hook() {
         let previous = take_hook();
         set_hook(Box::new(move |info| {
             let Some(host) = Host::try_current() else { return previous(info) };
-            let mut message = text(info.payload());
-            if NO_DRIVER.iter().any(|part| message.contains(part)) {
-                message = "a simulated node cannot use real sockets or signals: replace \
-                           `tokio::net` with `rehearsal_tokio::net`, and `tokio::signal` with \
-                           `Node::terminated`";
-            }
+            let (message, is_first) = (text(info.payload()), !host.has_ended());
             let location = info.location().map(|at| format!(" (at {at})")).unwrap_or_default();
-            let is_first = !host.has_ended();
-            host.fail(format!("{message}{location}"));
+            if NO_DRIVER.iter().any(|part| message.contains(part)) {
+                host.fail("unsupported", format!("{REAL_SOCKET}{location}"));
+            } else {
+                host.fail("panicked", format!("a task panicked: {message}{location}"));
+            }
             // A search can panic in hundreds of runs, so only a traced one prints a backtrace.
             if is_first && crate::logs::is_traced() {
                 let backtrace = Backtrace::capture();

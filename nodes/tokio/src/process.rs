@@ -3,10 +3,10 @@
 //! Each input is one step: the node's runtime receives it and runs until all its tasks wait. Their
 //! packets, writes and replies then become effects, and one timer stands for all of tokio's.
 
-use std::collections::BTreeSet;
+use std::cell::Cell;
 use std::fmt;
 use std::panic::resume_unwind;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use rehearsal_sim::assessment::{Assessment, JobStatus};
@@ -17,7 +17,7 @@ use rehearsal_sim::invariant::Invariant;
 use rehearsal_sim::protocol::{
     Boot, ConnectionEvent, Defect, Input, NodeId, NodeStatus, Protocol, StreamId,
 };
-use rehearsal_sim::service::{Operation, Outcome, Service};
+use rehearsal_sim::service::{Operation, Outcome};
 use rehearsal_sim::time::Span;
 use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_tokio_overrides::{Clocks, has_started_thread};
@@ -26,8 +26,8 @@ use crate::app::{App, Node};
 use crate::calls::Calls;
 use crate::event_loop::EventLoop;
 use crate::host::{Engine, Host, Output, Timer, lock};
-use crate::session::{FOREIGN_THREAD, Session, Verbosity};
-use crate::{fs, net};
+use crate::session::{FOREIGN_THREAD, Session};
+use crate::{fs, net, programs};
 
 pub(crate) struct Process<A: App> {
     event_loop: EventLoop,
@@ -37,6 +37,11 @@ pub(crate) struct Process<A: App> {
     /// The deadline of [`Timer::Wake`].
     wake_at: Option<u64>,
     status: NodeStatus,
+    id: NodeId,
+    /// The position among the servers or among the clients.
+    index: usize,
+    /// Whether the engine has taken the page cache, which then outlives the process.
+    is_cache_saved: Cell<bool>,
 }
 
 impl<A: App> Engine for Process<A> {}
@@ -72,18 +77,27 @@ impl<A: App> Protocol for Process<A> {
             servers,
             incarnation: fx.incarnation(),
         };
+        lock(&Session::current().losses).boot(me, &node.name, &host.fs(), fx);
         let calls = is_client.then(Calls::new);
         let for_main = calls.clone();
         let main = async move {
             match for_main {
-                Some(calls) => run_client::<A>(me, node, calls).await,
-                None => run_server::<A>(node).await,
+                Some(calls) => programs::run_client::<A>(me, node, calls).await,
+                None => programs::run_server::<A>(node).await,
             }
         };
         let event_loop =
             EventLoop::new(&host, clocks(fx), (fx.pick(u64::MAX), A::PREEMPT, A::SPIN_LIMIT), main);
-        let mut process =
-            Process { event_loop, host, calls, wake_at: None, status: NodeStatus::NONE };
+        let mut process = Process {
+            event_loop,
+            host,
+            calls,
+            wake_at: None,
+            status: NodeStatus::NONE,
+            id: me,
+            index: index as usize,
+            is_cache_saved: Cell::new(false),
+        };
         process.turn(fx, |_, _| {});
         process
     }
@@ -111,7 +125,7 @@ impl<A: App> Protocol for Process<A> {
             }
             Input::Call { id, operation } => {
                 let calls = self.calls.clone().expect("only clients receive calls");
-                lock(&Session::current().tally).call(id, operation.kind());
+                lock(&Session::current().tally).call(id, operation.kind(), self.index);
                 self.turn(fx, |_, _| calls.push(id, operation));
             }
         }
@@ -135,6 +149,7 @@ impl<A: App> Protocol for Process<A> {
     }
 
     fn page_cache(&self) -> Vec<fs::Record> {
+        self.is_cache_saved.set(true);
         self.host.fs().page_cache()
     }
 
@@ -163,13 +178,17 @@ impl<A: App> Protocol for Process<A> {
         if has_started_thread() {
             session.warn(FOREIGN_THREAD);
         }
+        for (name, server) in lock(&session.exits).looping() {
+            session.warn(&format!("the program restarts in a loop on {name}: {}", server.reason));
+        }
         lock(&session.warnings).iter().for_each(|text| run.warn(text));
+        lock(&session.tally).failing_clients().for_each(|text| run.warn(&text));
         if lock(&session.tally).is_one_sided() {
             run.unchecked(&["linearizable"], "only one kind of operation ever succeeded");
         }
         // Without a workload, the clients' functions are the run's job.
         let clients = lock(&session.clients);
-        if !has_workload::<A>() && !clients.is_empty() {
+        if !programs::has_workload::<A>() && !clients.is_empty() {
             let has_finished = clients.values().all(|has_finished| *has_finished);
             run.job(if has_finished { JobStatus::Finished } else { JobStatus::Unfinished });
         }
@@ -203,8 +222,8 @@ impl<A: App> Process<A> {
     /// Applies everything but the exit, whose reason it returns.
     fn apply(&mut self, output: Output, fx: &mut Effects<'_, Self>) -> Option<&'static str> {
         output.logs.into_iter().for_each(|line| fx.log(line.into()));
-        if let Some(description) = output.panic {
-            resume_unwind(Box::new(description));
+        if let Some(violation) = output.violation {
+            resume_unwind(Box::new(violation));
         }
         output.counts.into_iter().for_each(|(name, by)| fx.count(name, by));
         self.status = output.status.unwrap_or(self.status);
@@ -219,6 +238,14 @@ impl<A: App> Process<A> {
                 Some(sleep) => fx.arm(Timer::Wake, Span(sleep)),
                 None => fx.disarm(Timer::Wake),
             }
+        }
+    }
+}
+
+impl<A: App> Drop for Process<A> {
+    fn drop(&mut self) {
+        if !self.is_cache_saved.get() {
+            lock(&Session::current().losses).crash(self.id, &self.host.fs());
         }
     }
 }
@@ -238,60 +265,4 @@ fn short_type_name<T>() -> &'static str {
     let name = std::any::type_name::<T>();
     let path = name.split('<').next().unwrap_or(name);
     &name[path.rfind(':').map_or(0, |colon| colon + 1)..]
-}
-
-fn has_workload<A: App>() -> bool {
-    !<A::Service as Service>::Operation::KINDS.is_empty()
-}
-
-async fn run_server<A: App>(node: Node<A::Config>) {
-    let session = Session::current();
-    let reason = match A::server(node.clone()).await {
-        Ok(()) => "`App::server` returned",
-        // The engine excuses a stall while servers are down, so a failed recovery would pass.
-        Err(error) if !session.allows_errors => {
-            return node.host.fail(format!(
-                "`App::server` failed: {error} (to allow this, set `supervisor.restart_after`)"
-            ));
-        }
-        Err(error) => intern(format!("`App::server` failed: {error}")),
-    };
-    session.note_return("server", format!("on {}, {reason}", node.name));
-    node.host.report(|output| output.exit = Some(reason));
-}
-
-/// Runs a client until it returns `Ok`. After an error it starts again, like a client of Jepsen.
-async fn run_client<A: App>(me: NodeId, node: Node<A::Config>, calls: Calls<A::Service>) {
-    let session = Session::current();
-    lock(&session.clients).insert(me, false);
-    let mut taken = 0;
-    while let Err(error) = A::client(node.clone(), calls.clone()).await {
-        let message = format!("`App::client` failed: {error}");
-        if !has_workload::<A>() {
-            return node.host.fail(message);
-        }
-        session.note_return("client", format!("on {}, {message}", node.name));
-        if session.verbosity > Verbosity::Quiet {
-            node.host.report(|output| output.logs.push(message));
-        }
-        if std::mem::replace(&mut taken, calls.taken()) == taken {
-            // The client could not even connect. The delay keeps a closed loop from spinning.
-            tokio::time::sleep(Duration::from_millis(1)).await;
-            calls.fail_waiting();
-        }
-        calls.wait().await;
-    }
-    lock(&session.clients).insert(me, true);
-    if has_workload::<A>() {
-        session.note_return("client", format!("on {}, `App::client` returned `Ok`", node.name));
-    }
-}
-
-/// Returns a static copy of `text`, as the engine requires of exit reasons.
-fn intern(text: String) -> &'static str {
-    static TEXTS: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
-    let mut texts = lock(&TEXTS);
-    let text = texts.get(text.as_str()).copied().unwrap_or_else(|| text.leak());
-    texts.insert(text);
-    text
 }

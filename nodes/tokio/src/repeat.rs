@@ -1,9 +1,15 @@
 //! Compares two runs of one seed, and names the likely source of a difference.
 
+use std::any::TypeId;
+use std::collections::BTreeSet;
+use std::io::{Write as _, stderr};
+use std::sync::Mutex;
+
 use rehearsal_experiments::determinism;
 use rehearsal_sim::plan::RunOptions;
 use rehearsal_sim::record::Record;
 
+use crate::host::lock;
 use crate::session::{FOREIGN_THREAD, Verbosity};
 
 /// One seed in this many runs twice.
@@ -28,9 +34,29 @@ pub(crate) fn is_due(seed: u64) -> bool {
     seed % INTERVAL == 1
 }
 
-/// Ignores the texts of errors and panics, which may contain task IDs.
+/// Whether this is the first run of a program in this process, which initializes its statics.
+pub(crate) fn is_first<A: 'static>() -> bool {
+    static STARTED: Mutex<BTreeSet<TypeId>> = Mutex::new(BTreeSet::new());
+    lock(&STARTED).insert(TypeId::of::<A>())
+}
+
+/// Compares a program's first run with its repetition. A difference is only a warning, because it
+/// depends on the order of tests and cannot be reproduced in this process.
+pub(crate) fn warn_if_different(first: &Record, again: &Record) {
+    if !is_same(first, again) {
+        // The test harness would hide `eprintln!` in a passing test.
+        _ = writeln!(
+            stderr(),
+            "warning: the first run of `{}` differed when repeated, so a replay may differ too. \
+             Does a static, such as a `OnceLock`, keep state between runs?",
+            first.head.protocol
+        );
+    }
+}
+
+/// Ignores the texts of errors, warnings and panics, which may contain task IDs.
 fn is_same(one: &Record, other: &Record) -> bool {
-    one.head.digest == other.head.digest && one.head.metrics == other.head.metrics
+    one.head.digest == other.head.digest && one.head.counters().eq(other.head.counters())
 }
 
 /// Adds a violation to `record` if `again` differs. `run` repeats the run to locate the difference.

@@ -28,7 +28,7 @@ impl SpinDetector {
         if total > self.limit
             && let Some(host) = Host::try_current()
         {
-            host.fail(format!(
+            host.fail("livelock", format!(
                 "{} spins: the node did {} operations without waiting. Does a loop ignore the end \
                  of a stream or a closed channel? If the work is intended, raise `App::SPIN_LIMIT`",
                 crate::event_loop::describe(task),

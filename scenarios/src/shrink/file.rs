@@ -28,7 +28,7 @@ pub(super) fn write(
     let mut add_comment = |text: &str| page += &comment(text);
     add_comment(&format!(
         "A counterexample: {property} is violated. Minimized from {} with seed {}: from {} \
-         to {} fault operations, and from {} to {} events.",
+         to {} fault operations (starts and ends of faults), and from {} to {} events.",
         from.scenario,
         from.seed,
         before.fault_operations,

@@ -309,6 +309,12 @@ impl<'a> dyn Engine<'a> + '_ {
     /// is propagated.
     pub(super) fn handle_panic(&mut self, panic: Box<dyn Any + Send>) -> NodeId {
         let Some((id, step_cause)) = self.take_panic_context() else { resume_unwind(panic) };
+        // A harness unwinds with a property and a message, because its inputs mean nothing to users.
+        if let Some((property, text)) = panic.downcast_ref::<(&str, String)>() {
+            let message = format!("on {}, {text}", self.env().name(id));
+            self.stop_with_violation(property, ViolationKind::Panic, &[id], message);
+            return id;
+        }
         let panic_text = panic
             .downcast_ref::<&str>()
             .map(|text| (*text).to_owned())

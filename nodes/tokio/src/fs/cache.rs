@@ -42,7 +42,7 @@ pub(super) struct Failures {
 pub(crate) struct Fs {
     pub(super) tree: Tree,
     /// All records on the engine's disk or on their way there. It has the first `appended`.
-    log: Vec<Record>,
+    pub(super) log: Vec<Record>,
     appended: usize,
     journal: Vec<Record>,
     /// The unsynced writes of each file whose writeback timer is armed.

@@ -110,18 +110,10 @@ fn a_run_in_which_nothing_succeeds_names_the_error() {
 }
 
 #[test]
-#[ignore = "the child process of another test"]
-fn search_without_a_connection() {
+fn a_search_in_which_nothing_succeeds_names_the_error() {
     let settings = format!("[local]\nprogram = {CANNOT_CONNECT}");
-    assert!(Scenarios::new(entry::<Local>()).tables(&settings).cases(1).run().is_err());
-}
-
-#[test]
-fn a_search_in_which_nothing_succeeds_prints_the_error() {
-    let mut child = std::process::Command::new(std::env::current_exe().unwrap());
-    let child = child.args(["search_without_a_connection", "--ignored", "--nocapture"]);
-    let errors = String::from_utf8(child.output().unwrap().stderr).unwrap();
-    assert_eq!(errors.matches("`App::client` failed: refused").count(), 1, "{errors}");
+    let failure = Scenarios::new(entry::<Local>()).tables(&settings).cases(1).run().unwrap_err();
+    assert!(failure.to_string().contains("`App::client` failed: refused"), "{failure}");
 }
 
 /// Clients without a workload.
@@ -155,5 +147,6 @@ fn without_a_workload_every_client_must_return_ok() {
     };
     assert_eq!(script(WORKS).verdict, RunVerdict::Pass);
     assert_ne!(script(HANGS).verdict, RunVerdict::Pass);
+    assert_eq!(script(FAILS).violations[0].property, "client_error");
     assert!(script(FAILS).violations[0].message.contains("`App::client` failed: reset"));
 }

@@ -138,5 +138,5 @@ fn a_violation_mentions_memory_that_nodes_share() {
         panic!("stop")
     });
     let message = &run::<Any>(&scenario, 1).head.violations[0].message;
-    assert!(message.contains("warning: a node woke a task of another node"), "{message}");
+    assert!(message.contains("warning: the program shares memory"), "{message}");
 }

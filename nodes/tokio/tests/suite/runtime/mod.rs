@@ -3,6 +3,7 @@
 mod clients;
 mod determinism;
 mod diagnostics;
+mod setup;
 mod tasks;
 
 use std::io;

@@ -1,0 +1,165 @@
+//! Mistakes in a harness or a scenario do not pass silently.
+
+use std::future::pending;
+use std::io;
+use std::process::Command;
+use std::sync::OnceLock;
+
+use rehearsal_tokio::experiments::sim::record::RunSummary;
+use rehearsal_tokio::prelude::*;
+use tokio::time::sleep;
+
+use super::{Any, Settings, millis, scenario};
+
+const WORKS: usize = 0;
+const SERVER_RETURNS: usize = 1;
+const SERVER_FAILS: usize = 2;
+const SERVER_FAILS_AT_FIRST: usize = 3;
+const CLIENT_FAILS: usize = 4;
+
+const WORKLOAD: &str = "workload = { rate = '30/s', mix = { get = 1 } }";
+const SUPERVISOR: &str = "supervisor.restart_after = '100ms'";
+
+/// An empty map. `program` selects a mistake of `n2` or `client2`.
+struct Empty;
+
+impl App for Empty {
+    const NAME: &str = "empty";
+    type Service = MapService;
+    type Config = Settings;
+
+    async fn server(node: Node<Settings>) -> io::Result<()> {
+        match (node.name(), node.config().program) {
+            ("n2", SERVER_RETURNS) => {}
+            ("n2", SERVER_FAILS) => return Err(io::Error::other("bad address")),
+            ("n2", SERVER_FAILS_AT_FIRST) if node.incarnation() < 4 => {}
+            _ => node.terminated().await,
+        }
+        Ok(())
+    }
+
+    async fn client(node: Node<Settings>, calls: Calls<MapService>) -> io::Result<()> {
+        if (node.name(), node.config().program) == ("client2", CLIENT_FAILS) {
+            return Err(io::Error::other("wrong port"));
+        }
+        calls.serve(async |_| Ok(RegisterReply::Value(None))).await
+    }
+}
+
+fn text(program: usize, lines: &[&str]) -> String {
+    format!("protocol = 'empty'\nduration = '2s'\nempty.program = {program}\n{}", lines.join("\n"))
+}
+
+fn head(program: usize, lines: &[&str]) -> RunSummary {
+    run::<Empty>(&text(program, lines), 1).head
+}
+
+#[track_caller]
+fn assert_undecided(head: &RunSummary, cause: &str) {
+    assert_eq!(head.verdict, RunVerdict::Inconclusive);
+    let found = head.expectations.iter().any(|one| one.measured.contains(cause));
+    assert!(found, "{:?}", head.expectations);
+}
+
+#[test]
+fn a_server_may_return_only_after_sigterm() {
+    let violation = head(SERVER_RETURNS, &[WORKLOAD]).violations.remove(0);
+    assert_eq!(violation.property, "server_exit");
+    assert!(violation.message.starts_with("on n2, `App::server` returned `Ok`"));
+    let stop = "[[fault]]\nat = '1s'\nstop = 'n2'";
+    assert_eq!(head(WORKS, &[WORKLOAD, stop]).verdict, RunVerdict::Pass);
+}
+
+#[test]
+fn a_restart_loop_that_never_ends_is_inconclusive() {
+    let lines = [WORKLOAD, SUPERVISOR];
+    let cause = "n2 is in a restart loop: `App::server`";
+    assert_undecided(&head(SERVER_FAILS, &lines), &format!("{cause} failed: bad address"));
+    assert_undecided(&head(SERVER_RETURNS, &lines), &format!("{cause} returned"));
+    assert_eq!(head(SERVER_FAILS_AT_FIRST, &lines).verdict, RunVerdict::Pass);
+}
+
+const PAUSE: &str = "[[fault]]\nat = '1s'\nfor = '10ms'\npause = 'n1'";
+
+#[test]
+fn without_faults_every_client_must_succeed() {
+    let cause = "no operation of client2 succeeded: `App::client` failed: wrong port";
+    assert_undecided(&head(CLIENT_FAILS, &[WORKLOAD]), cause);
+    assert_eq!(head(CLIENT_FAILS, &[WORKLOAD, PAUSE]).verdict, RunVerdict::Pass);
+    assert_eq!(head(WORKS, &[WORKLOAD]).verdict, RunVerdict::Pass);
+}
+
+#[test]
+fn a_scenario_that_checks_nothing_is_inconclusive() {
+    let failure = try_check(&text(WORKS, &[]), 0..1, &[entry::<Empty>()]).unwrap_err();
+    assert!(failure.contains("add a `[workload]` or an `[[expect]]`"), "{failure}");
+}
+
+/// Runs the tests below whose names contain `name`, and returns what they print although they pass.
+fn child_errors(name: &str, shrink_runs: &str) -> String {
+    let mut child = Command::new(std::env::current_exe().unwrap());
+    let child = child.args([name, "--ignored"]).env("REHEARSAL_SHRINK_RUNS", shrink_runs);
+    let output = child.output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
+    String::from_utf8(output.stderr).unwrap()
+}
+
+fn passing_tests(program: usize) {
+    check(&text(program, &[WORKLOAD, PAUSE]), 2..4, &[entry::<Empty>()]);
+    let settings = format!("[empty]\nprogram = {program}\n[workload.mix]\nget = 1");
+    Scenarios::new(entry::<Empty>()).tables(&settings).regressions(None).cases(4).check();
+}
+
+#[test]
+#[ignore = "the child process of another test"]
+fn child_without_mistakes() {
+    passing_tests(WORKS);
+}
+
+#[test]
+#[ignore = "the child process of another test"]
+fn child_with_a_failing_client() {
+    passing_tests(CLIENT_FAILS);
+}
+
+#[test]
+fn passing_tests_print_warnings() {
+    let errors = child_errors("child_with_a_failing_client", "");
+    let warning = "warning: no operation of client2 succeeded: `App::client` failed: wrong port";
+    assert_eq!(errors.matches(warning).count(), 2, "{errors}");
+    let errors = child_errors("child_without_mistakes", "");
+    assert!(!errors.contains("warning"), "{errors}");
+}
+
+#[test]
+#[ignore = "the child process of another test"]
+fn child_with_a_static() {
+    static CACHE: OnceLock<()> = OnceLock::new();
+    let scenario = scenario("duration = '1s'", |_| async {
+        if CACHE.set(()).is_ok() {
+            sleep(millis(1)).await;
+        }
+        pending().await
+    });
+    check(&scenario, 0..2, &[entry::<Any>()]);
+}
+
+#[test]
+fn a_static_that_only_the_first_run_sets_is_reported() {
+    let errors = child_errors("child_with_a_static", "");
+    assert!(errors.contains("the first run of `any` differed when repeated"), "{errors}");
+}
+
+#[test]
+#[ignore = "the child process of another test"]
+fn child_that_shrinks() {
+    let test = || check(&text(SERVER_FAILS, &[WORKLOAD, PAUSE]), 0..1, &[entry::<Empty>()]);
+    let failure = std::panic::catch_unwind(test).unwrap_err().downcast::<String>().unwrap();
+    io::Write::write_all(&mut io::stderr(), failure.as_bytes()).unwrap();
+}
+
+#[test]
+fn an_exhausted_shrinking_budget_names_its_variable() {
+    assert!(child_errors("child_that_shrinks", "2").contains("set REHEARSAL_SHRINK_RUNS=20\n"));
+    assert!(!child_errors("child_that_shrinks", "").contains("REHEARSAL_SHRINK_RUNS"));
+}
