@@ -38,7 +38,9 @@ function isolation(labs: LabPage): void {
     const { lab, language, text } = RIGHT[0];
     await labs.open(lab, language, text.replace("const RETRY_MS", `${leaks(labs.origin)}const RETRY_MS`));
     assert.match(await labs.press("#task-loss .run"), /^loss: pass/);
-    assert.equal((await labs.text("#log")).match(/n1 {2}(started|threw)/g)?.length, 7);
+    const attempts = (await labs.text("#log")).match(/(?<=n1 {2})(started|threw)/g)!;
+    // The last two attempts need `Worker`, which Node.js lacks.
+    assert.deepEqual(attempts.slice(5), ["threw", "threw"]);
     assert.deepEqual(leaked(), []);
     assert.ok(!labs.requests.some((path) => path.includes("python")));
 

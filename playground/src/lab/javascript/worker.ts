@@ -11,8 +11,11 @@ import { guarded, missing, refuse } from "./guard";
 import { Loop } from "./loop";
 import { createModules, type Modules } from "./modules";
 
-/** The lower-case globals that a worker shares with Node.js. A stray `self` or `name` must fail as it does there. */
-const SHARED_GLOBALS = /^([A-Z]|globalThis$|undefined$|eval$|(un)?escape$|parse(Int|Float)$|is(NaN|Finite)$|(en|de)codeURI|atob$|btoa$|performance$|queueMicrotask$|structuredClone$)/;
+/**
+ * The globals that a program keeps. A stray `self` or `name` must fail as it does in Node.js. So must
+ * `Worker`, which can also deadlock Firefox when a worker calls it.
+ */
+const SHARED_GLOBALS = /^((?!Worker$)[A-Z]|globalThis$|undefined$|eval$|(un)?escape$|parse(Int|Float)$|is(NaN|Finite)$|(en|de)codeURI|atob$|btoa$|performance$|queueMicrotask$|structuredClone$)/;
 /** The launcher's first line. It is sent in advance, because the launcher starts only once its first input has arrived. */
 const FIRST_LINE = '{"reusable":false}\n';
 /** The exit code if nothing is left to run while a top-level `await` is pending. */
