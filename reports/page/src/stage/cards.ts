@@ -44,7 +44,7 @@ function operation({ trace }: StagedRun, node: number, { row }: Moment): Line[] 
   const isOpen = ({ ended }: Operation): boolean => ended < 0 || ended > row;
   const [latest, open] = [own.at(-1), own.filter(isOpen).length];
   if (!latest) return [];
-  if (open > 1 || trace.operations.length > MAX_OPERATIONS) return [{ kind: "operation", text: `${open} open calls` }];
+  if (open > 1 || trace.operations.length > MAX_OPERATIONS) return [{ kind: "operation", text: `${open} open ${open === 1 ? "call" : "calls"}` }];
   const shown = own.find(isOpen) ?? latest;
   const call: Line = { kind: "operation", text: trace.text(shown.called).replace(/^call \d+: /, "") };
   if (isOpen(shown)) return [call, { kind: "operation", text: "waiting…" }];
