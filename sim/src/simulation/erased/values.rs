@@ -130,6 +130,7 @@ pub(crate) trait DynMessage: Any + Debug {
     fn boxed_clone(&self) -> Box<dyn DynMessage>;
     fn wire_size(&self) -> u32;
     fn identifier(&self) -> u64;
+    fn skips_connection(&self) -> bool;
     fn stream_id(&self) -> Option<StreamId>;
     fn add_to(&self, digest: &mut Digest);
     fn describe(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result;
@@ -161,6 +162,10 @@ impl<M: Message> DynMessage for Slot<M> {
 
     fn identifier(&self) -> u64 {
         self.message().quote()
+    }
+
+    fn skips_connection(&self) -> bool {
+        self.message().is_datagram()
     }
 
     fn stream_id(&self) -> Option<StreamId> {
@@ -206,6 +211,8 @@ impl Clone for AnyMessage {
     }
 }
 
+// A method that kept its default would silently ignore the protocol's own.
+#[deny(clippy::missing_trait_methods)]
 impl Message for AnyMessage {
     fn size(&self) -> u32 {
         self.body.wire_size()
@@ -213,6 +220,10 @@ impl Message for AnyMessage {
 
     fn quote(&self) -> u64 {
         self.body.identifier()
+    }
+
+    fn is_datagram(&self) -> bool {
+        self.body.skips_connection()
     }
 
     fn stream(&self) -> Option<StreamId> {
@@ -315,5 +326,30 @@ impl Ord for AnyTimer {
 impl PartialOrd for AnyTimer {
     fn partial_cmp(&self, other: &AnyTimer) -> Option<Ordering> {
         Some(self.cmp(other))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[derive(Clone, Debug)]
+    enum Packet {
+        Gossip,
+        Request,
+    }
+    crate::kinds!(Packet { Gossip, Request });
+
+    impl Message for Packet {
+        fn is_datagram(&self) -> bool {
+            matches!(self, Packet::Gossip)
+        }
+    }
+
+    #[test]
+    fn a_boxed_datagram_stays_a_datagram() {
+        let mut boxes = MessageBoxes::new();
+        assert!(boxes.pack(Packet::Gossip).is_datagram());
+        assert!(!boxes.pack(Packet::Request).is_datagram());
     }
 }
