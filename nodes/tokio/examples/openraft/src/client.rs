@@ -23,17 +23,14 @@ pub(crate) async fn perform(servers: &mut VecDeque<Peer>, operation: Operation) 
         }
     };
     for _ in 0..servers.len() {
-        let response = match servers[0].connect().await {
-            Ok(()) => servers[0].call(&request).await,
-            Err(_) => Ok(Response::NotLeader),
-        };
+        let response = servers[0].call(request.clone()).await;
         match response {
-            Ok(Response::Value(tokens)) => return Outcome::Ok(Reply::Value(Value::of(&tokens))),
-            Ok(Response::Written(true)) => return Outcome::Ok(Reply::Done),
-            Ok(Response::Written(false)) => return Outcome::Ok(Reply::Mismatch),
+            Response::Value(tokens) => return Outcome::Ok(Reply::Value(Value::of(&tokens))),
+            Response::Written(true) => return Outcome::Ok(Reply::Done),
+            Response::Written(false) => return Outcome::Ok(Reply::Mismatch),
             _ => servers.rotate_left(1),
         }
-        if matches!(request, Request::Write(_)) && !matches!(response, Ok(Response::NotLeader)) {
+        if matches!(request, Request::Write(_)) && !matches!(response, Response::Rejected) {
             return Outcome::Unknown;
         }
     }

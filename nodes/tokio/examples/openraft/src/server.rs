@@ -8,6 +8,7 @@ use openraft::async_runtime::WatchReceiver;
 use openraft::{BasicNode, Raft, ReadPolicy, ServerState, SnapshotPolicy};
 use rehearsal_tokio::Node;
 use rehearsal_tokio::net::TcpListener;
+use tokio::task::JoinSet;
 
 use crate::log::Log;
 use crate::machine::Machine;
@@ -34,7 +35,8 @@ pub(crate) async fn run(node: Node<Settings>) -> io::Result<()> {
     };
     let mistake = node.config().mistake;
     let (log, machine) = (Log::open(mistake).await?, Machine::open(node.clone()).await?);
-    let raft = Raft::new(node.index() as u64, Arc::new(config), Network, log, machine.clone());
+    let (id, network) = (node.index() as u64, Network::default());
+    let raft = Raft::new(id, Arc::new(config), network, log, machine.clone());
     let raft = raft.await.map_err(io::Error::other)?;
     let members: BTreeMap<u64, _> = (0..).zip(node.servers().iter().map(BasicNode::new)).collect();
     if !raft.is_initialized().await.map_err(io::Error::other)? {
@@ -66,10 +68,20 @@ fn role(state: ServerState) -> &'static str {
 }
 
 impl Server {
+    /// Handles a connection's requests concurrently, so that a snapshot does not delay heartbeats.
     async fn serve(self, mut connection: Connection) -> io::Result<()> {
+        let mut handlers = JoinSet::new();
         loop {
-            let request = connection.receive().await?;
-            connection.send(&self.handle(request).await.unwrap_or(Response::Error)).await?;
+            tokio::select! {
+                received = connection.receive() => {
+                    let ((id, request), server) = (received?, self.clone());
+                    handlers.spawn(async move { (id, server.handle(request).await) });
+                }
+                Some(handled) = handlers.join_next() => {
+                    let (id, response) = handled?;
+                    connection.send(id, &response.unwrap_or(Response::Error)).await?;
+                }
+            }
         }
     }
 
@@ -82,7 +94,7 @@ impl Server {
             Request::Snapshot(vote, state) => {
                 Response::Snapshot(raft.install_full_snapshot(vote, state.into()).await.ok()?)
             }
-            Request::Write(_) | Request::Read(_) if !is_leader => Response::NotLeader,
+            Request::Write(_) | Request::Read(_) if !is_leader => Response::Rejected,
             Request::Write(command) => {
                 Response::Written(raft.client_write(command).await.ok()?.data)
             }

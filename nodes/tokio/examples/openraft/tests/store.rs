@@ -31,6 +31,16 @@ fn an_early_acknowledgement_loses_writes_when_all_servers_crash() {
     assert_eq!(violations(""), [""; 0]);
 }
 
+/// openraft cancels a heartbeat after 50 ms, and a handshake and a request take 80 ms here.
+#[test]
+fn a_cancelled_call_keeps_its_connection() {
+    let text = "duration = '4s'\nnetwork.latency = '20ms'\n\
+                [workload]\nrate = '10/s'\nmix = { get = 0.5, put = 0.5 }\nstart = '1s'\nstop = '3s'";
+    let head = run::<Store>(text, 1).head;
+    assert_eq!(head.verdict, RunVerdict::Pass, "{:?}", head.violations);
+    assert_eq!(head.operations.ok, head.operations.called);
+}
+
 #[test]
 fn an_unknown_mistake_is_an_error() {
     let error = search(SWARM, Some("ack-before-fsync"), 1, 1).unwrap_err();
