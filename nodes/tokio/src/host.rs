@@ -54,6 +54,7 @@ pub(crate) struct Host(Arc<Shared>);
 struct Shared {
     net: Mutex<net::Net>,
     fs: Mutex<fs::Fs>,
+    has_used_fs: AtomicBool,
     output: Mutex<Output>,
     has_output: AtomicBool,
     /// Set once the program handles SIGTERM.
@@ -71,8 +72,9 @@ pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 impl Host {
     pub(crate) fn new(net: net::Net, fs: fs::Fs) -> Host {
+        let (net, fs, has_used_fs) = (net.into(), fs.into(), true.into());
         let (output, has_output, sigterm) = Default::default();
-        Host(Arc::new(Shared { net: net.into(), fs: fs.into(), output, has_output, sigterm }))
+        Host(Arc::new(Shared { net, fs, has_used_fs, output, has_output, sigterm }))
     }
 
     /// The process whose code is running on this thread.
@@ -105,7 +107,16 @@ impl Host {
     }
 
     pub(crate) fn fs(&self) -> MutexGuard<'_, fs::Fs> {
+        self.0.has_used_fs.store(true, Relaxed);
         lock(&self.0.fs)
+    }
+
+    /// The files, if anything has used them since the last call. Most steps do not.
+    pub(crate) fn fs_if_used(&self) -> Option<MutexGuard<'_, fs::Fs>> {
+        self.0.has_used_fs.load(Relaxed).then(|| {
+            self.0.has_used_fs.store(false, Relaxed);
+            lock(&self.0.fs)
+        })
     }
 
     pub(crate) fn sigterm(&self) -> &OnceLock<watch::Sender<bool>> {

@@ -207,7 +207,9 @@ impl<A: App> Process<A> {
             deliver.take().into_iter().for_each(|deliver| deliver(host, fx));
         });
         let exit = self.host.take_output().and_then(|output| self.apply(output, fx));
-        self.host.fs().flush(fx);
+        if let Some(mut fs) = self.host.fs_if_used() {
+            fs.flush(fx);
+        }
         self.host.net().flush(fx);
         for (id, outcome) in self.calls.iter().flat_map(Calls::take_outcomes) {
             lock(&Session::current().tally).end(id, matches!(outcome, Outcome::Ok(_)));
