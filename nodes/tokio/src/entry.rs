@@ -109,7 +109,7 @@ fn checked<A: App>(plan: &Plan, seed: u64, options: &RunOptions) -> Record {
     }
     let is_first = repeat::is_first::<A>();
     let mut record = run(options, Verbosity::Quiet);
-    if repeat::is_due(seed) || is_compared {
+    if repeat::is_due(&record) || is_compared {
         repeat::compare(&mut record, &run(options, Verbosity::Quiet), &run);
     } else if is_first {
         repeat::warn_if_different(&record, &run(options, Verbosity::Quiet));
@@ -141,7 +141,7 @@ fn observed<A: App>(
     };
     let is_first = repeat::is_first::<A>();
     let (mut record, steps) = observe();
-    if repeat::is_due(seed) {
+    if repeat::is_due(&record) {
         let run = |options: &RunOptions, verbosity| once::<A>(plan, seed, options, verbosity);
         repeat::compare(&mut record, &observe().0, &run);
     } else if is_first {

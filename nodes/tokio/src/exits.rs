@@ -7,7 +7,7 @@ use std::time::Duration;
 const LOOP_EXITS: u32 = 3;
 const STARTUP: Duration = Duration::from_secs(1);
 
-/// The servers that have exited by themselves, by name.
+/// The state of each server, by name.
 #[derive(Default)]
 pub(crate) struct Exits(BTreeMap<String, Server>);
 
@@ -17,17 +17,20 @@ pub(crate) struct Server {
     /// Whether it has not started since its last exit.
     pub(crate) is_down: bool,
     pub(crate) reason: &'static str,
+    /// Whether its disk has rejected a write, in any incarnation.
+    pub(crate) has_failed_write: bool,
 }
 
 impl Exits {
-    pub(crate) fn start(&mut self, name: &str) {
-        self.0.get_mut(name).into_iter().for_each(|server| server.is_down = false);
+    pub(crate) fn server(&mut self, name: &str) -> &mut Server {
+        self.0.entry(name.to_owned()).or_default()
     }
 
-    pub(crate) fn exit(&mut self, name: &str, uptime: Duration, reason: &'static str) {
-        let server = self.0.entry(name.to_owned()).or_default();
-        let early_exits = if uptime < STARTUP { server.early_exits + 1 } else { 0 };
-        *server = Server { early_exits, is_down: true, reason };
+    pub(crate) fn exit(&mut self, name: &str, uptime: Duration, reason: &'static str) -> &Server {
+        let server = self.server(name);
+        server.early_exits = if uptime < STARTUP { server.early_exits + 1 } else { 0 };
+        (server.is_down, server.reason) = (true, reason);
+        server
     }
 
     pub(crate) fn looping(&self) -> impl Iterator<Item = (&String, &Server)> {

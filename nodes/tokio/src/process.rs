@@ -38,6 +38,7 @@ pub(crate) struct Process<A: App> {
     wake_at: Option<u64>,
     status: NodeStatus,
     id: NodeId,
+    name: String,
     /// The position among the servers or among the clients.
     index: usize,
     /// Whether the engine has taken the page cache, which then outlives the process.
@@ -68,11 +69,12 @@ impl<A: App> Protocol for Process<A> {
         let host = Host::new(net::Net::boot(servers, clients, fx), fs::Fs::boot(boot.disk, fx));
         let (me, is_client) = (fx.me(), boot.role == ClientServer::Client);
         let (prefix, index) = if is_client { ("client", me.0 - servers) } else { ("n", me.0) };
+        let name = format!("{prefix}{}", index + 1);
         let node = Node {
             host: host.clone(),
             config: Arc::new(fx.config().clone()),
             roles: A::ROLES,
-            name: format!("{prefix}{}", index + 1),
+            name: name.clone(),
             index: index as usize,
             servers,
             incarnation: fx.incarnation(),
@@ -95,6 +97,7 @@ impl<A: App> Protocol for Process<A> {
             wake_at: None,
             status: NodeStatus::NONE,
             id: me,
+            name,
             index: index as usize,
             is_cache_saved: Cell::new(false),
         };
@@ -121,11 +124,12 @@ impl<A: App> Protocol for Process<A> {
                 self.turn(fx, |host, _| host.fs().writeback_is_due(ino));
             }
             Input::WriteFailed { lost } => {
+                lock(&Session::current().exits).server(&self.name).has_failed_write = true;
                 self.turn(fx, |host, _| host.fs().write_failed(lost));
             }
             Input::Call { id, operation } => {
                 let calls = self.calls.clone().expect("only clients receive calls");
-                lock(&Session::current().tally).call(id, operation.kind(), self.index);
+                lock(&Session::current().tally).call(id, operation.kind(), self.index, fx.now().0);
                 self.turn(fx, |_, _| calls.push(id, operation));
             }
         }
@@ -182,7 +186,15 @@ impl<A: App> Protocol for Process<A> {
             session.warn(&format!("the program restarts in a loop on {name}: {}", server.reason));
         }
         lock(&session.warnings).iter().for_each(|text| run.warn(text));
-        lock(&session.tally).failing_clients().for_each(|text| run.warn(&text));
+        let failing: Vec<_> = lock(&session.tally).failing_clients().collect();
+        failing.iter().for_each(|text| run.warn(text));
+        if !failing.is_empty() {
+            for address in &*lock(&session.local_listeners) {
+                run.warn(&format!(
+                    "the program listens on {address}, which other nodes cannot reach"
+                ));
+            }
+        }
         if lock(&session.tally).is_one_sided() {
             run.unchecked(&["linearizable"], "only one kind of operation ever succeeded");
         }

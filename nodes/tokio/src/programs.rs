@@ -21,7 +21,7 @@ pub(crate) fn has_workload<A: App>() -> bool {
 
 pub(crate) async fn run_server<A: App>(node: Node<A::Config>) {
     let (session, start) = (Session::current(), Instant::now());
-    lock(&session.exits).start(&node.name);
+    lock(&session.exits).server(&node.name).is_down = false;
     let result = A::server(node.clone()).await;
     let reason = match &result {
         Ok(()) => RETURNED,
@@ -32,12 +32,16 @@ pub(crate) async fn run_server<A: App>(node: Node<A::Config>) {
         return;
     }
     session.note_return("server", format!("on {}, {reason}", node.name));
-    lock(&session.exits).exit(&node.name, start.elapsed(), reason);
-    if session.has_supervisor || session.has_disk_errors {
+    let has_bad_disk =
+        session.has_bad_disk(lock(&session.exits).exit(&node.name, start.elapsed(), reason));
+    if session.has_supervisor {
         return;
     }
-    // The engine excuses a stall while servers are down, so a failed recovery would pass.
-    if result.is_err() || has_workload::<A>() {
+    if has_bad_disk {
+        let hint = "to restart it, set `supervisor.restart_after`";
+        session.warn(&format!("the program exited with a faulty disk: {reason} ({hint})"));
+    } else if result.is_err() || has_workload::<A>() {
+        // The engine excuses a stall while servers are down, so a failed recovery would pass.
         let hint = "to allow this, set `supervisor.restart_after`";
         node.host.fail("server_exit", format!("{reason} ({hint})"));
     } else {

@@ -7,7 +7,7 @@ use std::sync::Mutex;
 
 use rehearsal_experiments::determinism;
 use rehearsal_sim::plan::RunOptions;
-use rehearsal_sim::record::Record;
+use rehearsal_sim::record::{Record, ViolationKind};
 
 use crate::host::lock;
 use crate::session::{FOREIGN_THREAD, Verbosity};
@@ -28,10 +28,11 @@ const ONCE: &str = "a static that is initialized on first use, such as a `LazyLo
 const GLOBAL: &str = "state outside the simulation: a static counter or cache, a task ID, \
     `futures::select!`, a hasher seeded by addresses (ahash, foldhash) or `std::fs`";
 
-/// Whether a seed is repeated. It depends only on the seed, so that every kind of campaign repeats
-/// some runs, and a saved counterexample is repeated again. Both `0..n` and `1..n` include one.
-pub(crate) fn is_due(seed: u64) -> bool {
-    seed % INTERVAL == 1
+/// Whether a run is repeated. It depends only on the run, so that every kind of campaign repeats
+/// some, and a saved counterexample is repeated again. Both `0..n` and `1..n` include one.
+/// A safety violation always counts, because state left by another run can cause it.
+pub(crate) fn is_due(Record { head, .. }: &Record) -> bool {
+    head.seed % INTERVAL == 1 || head.violations.iter().any(|it| it.kind == ViolationKind::Safety)
 }
 
 /// Whether this is the first run of a program in this process, which initializes its statics.

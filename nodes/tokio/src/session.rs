@@ -2,6 +2,7 @@
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 use std::thread;
 
@@ -10,7 +11,7 @@ use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::record::{Measured, Record, RunVerdict, ViolationKind};
 use tracing_core::Dispatch;
 
-use crate::exits::Exits;
+use crate::exits::{Exits, Server};
 use crate::host::lock;
 use crate::tally::Tally;
 use crate::{fs, logs, panics};
@@ -32,11 +33,14 @@ pub(crate) enum Verbosity {
 pub(crate) struct Session {
     pub(crate) verbosity: Verbosity,
     pub(crate) has_supervisor: bool,
-    pub(crate) has_disk_errors: bool,
+    /// Whether a fault corrupts or erases data, which a node cannot always notice.
+    damages_disks: bool,
     pub(crate) subscriber: Dispatch,
     /// For each client that has started, whether its latest process has finished.
     pub(crate) clients: Mutex<BTreeMap<NodeId, bool>>,
     pub(crate) warnings: Mutex<BTreeSet<String>>,
+    /// The loopback addresses on which nodes have listened.
+    pub(crate) local_listeners: Mutex<BTreeSet<SocketAddr>>,
     pub(crate) tally: Mutex<Tally>,
     pub(crate) exits: Mutex<Exits>,
     pub(crate) losses: Mutex<fs::Losses>,
@@ -49,12 +53,22 @@ thread_local! {
 
 impl Session {
     pub(crate) fn current() -> Arc<Session> {
-        CURRENT.with(|current| current.get().cloned()).expect("every run has a session")
+        Session::try_current().expect("every run has a session")
+    }
+
+    /// Returns `None` on other threads, such as those of `spawn_blocking`.
+    pub(crate) fn try_current() -> Option<Arc<Session>> {
+        CURRENT.with(|current| current.get().cloned())
     }
 
     /// Adds a warning to the run's record.
     pub(crate) fn warn(&self, text: &str) {
         lock(&self.warnings).insert(text.to_owned());
+    }
+
+    /// Whether a server's disk may be the reason for its exit.
+    pub(crate) fn has_bad_disk(&self, server: &Server) -> bool {
+        self.damages_disks || server.has_failed_write
     }
 
     /// Remembers why a server's or a client's function last returned.
@@ -72,14 +86,14 @@ impl Session {
             head.expectations.push(Measured { expect: expect.to_owned(), measured, holds: None });
             head.verdict = RunVerdict::Inconclusive;
         };
-        if record.faults.is_empty() && record.strikes.is_empty() && head.operations.ok > 0 {
-            for text in lock(&self.tally).failing_clients() {
-                undecided("every client takes part", text);
-            }
+        let healed_ns = record.faults.iter().try_fold(0, |end, fault| Some(fault.to_ns?.max(end)));
+        let Some(healed_ns) = healed_ns else { return };
+        for text in lock(&self.tally).clients_left_out(healed_ns) {
+            undecided("every client takes part", text);
         }
-        let is_healed = record.faults.iter().all(|fault| fault.to_ns.is_some());
-        if self.has_supervisor && !self.has_disk_errors && is_healed {
-            for (name, server) in lock(&self.exits).looping().filter(|(_, one)| one.is_down) {
+        if self.has_supervisor {
+            let is_stuck = |server: &Server| server.is_down && !self.has_bad_disk(server);
+            for (name, server) in lock(&self.exits).looping().filter(|(_, one)| is_stuck(one)) {
                 let text = format!("{name} is in a restart loop: {}", server.reason);
                 undecided("every server starts", text);
             }
@@ -88,13 +102,13 @@ impl Session {
 
     /// Adds likely causes to a run's violations and undecided expectations, because a failed test
     /// prints only those.
-    pub(crate) fn annotate(&self, Record { head, .. }: &mut Record) {
+    pub(crate) fn annotate(&self, Record { head, standings, .. }: &mut Record) {
         let (warnings, returns) = (lock(&self.warnings), lock(&self.returns));
         let warnings: String = warnings.iter().map(|text| format!("\nwarning: {text}")).collect();
         let returns: String = returns.values().map(|text| format!("\nnote: {text}")).collect();
         for violation in &mut head.violations {
             violation.message += &warnings;
-            violation.message += &lock(&self.losses).notes();
+            violation.message += &lock(&self.losses).notes(standings, violation.at_ns);
             if violation.kind == ViolationKind::Liveness {
                 violation.message += &returns;
             }
@@ -115,14 +129,15 @@ pub(crate) fn isolate<T: Send>(
 ) -> T {
     panics::install_hook();
     let subscriber = logs::subscriber(verbosity);
-    let (clients, warnings, tally, exits, losses, returns) = Default::default();
+    let (clients, warnings, local_listeners, tally, exits, losses, returns) = Default::default();
     let session = Arc::new(Session {
         verbosity,
         has_supervisor: plan.supervisor.restart_after.is_some(),
-        has_disk_errors: has_disk_errors(plan),
+        damages_disks: damages_disks(plan),
         subscriber,
         clients,
         warnings,
+        local_listeners,
         tally,
         exits,
         losses,
@@ -142,11 +157,10 @@ pub(crate) fn isolate<T: Send>(
     result.unwrap_or_else(|panic| panic!("{}", panics::text(&*panic)))
 }
 
-/// Whether a scenario has a disk that can fail or corrupt data.
-fn has_disk_errors(plan: &Plan) -> bool {
-    let causes_errors = |fault: &Fault| match fault {
-        Fault::Disk { fault, .. } => !matches!(fault, DiskFault::Stall | DiskFault::Slow(_)),
+fn damages_disks(plan: &Plan) -> bool {
+    use DiskFault::{Full, Slow, Stall, WriteError};
+    plan.faults.iter().any(|planned| match &planned.fault {
+        Fault::Disk { fault, .. } => !matches!(fault, Stall | Slow(_) | Full | WriteError),
         _ => false,
-    };
-    plan.disk.capacity.is_some() || plan.faults.iter().any(|planned| causes_errors(&planned.fault))
+    })
 }

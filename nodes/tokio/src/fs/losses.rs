@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::protocol::{Defect, NodeId};
+use rehearsal_sim::record::{Health, StatusChange};
 
 use super::{Fs, Record};
 use crate::host::Engine;
@@ -16,8 +17,8 @@ const SHOWN: usize = 4;
 pub(crate) struct Losses {
     /// All changes that each crashed process had made, whether durable or not.
     crashed: BTreeMap<NodeId, Vec<Record>>,
-    /// A description of each restart that lost some.
-    notes: Vec<String>,
+    /// The node, the incarnation and a description of each restart that lost some.
+    notes: Vec<(NodeId, u64, String)>,
 }
 
 impl Losses {
@@ -48,13 +49,19 @@ impl Losses {
         lines.extend((lost.len() > SHOWN).then(|| format!("and {} more", lost.len() - SHOWN)));
         fx.log(format!("lost or torn: {}", lines.join("; ")).into());
         let (restart, lines) = (fx.incarnation(), lines.join("\n  "));
-        self.notes.push(format!(
-            "\nnote: {name} lost these changes before restart {restart}:\n  {lines}"
-        ));
+        let note =
+            format!("\nnote: {name} lost these changes before restart {restart}:\n  {lines}");
+        self.notes.push((id, restart, note));
     }
 
-    /// The latest losses, each after a line break.
-    pub(crate) fn notes(&self) -> String {
-        self.notes[self.notes.len().saturating_sub(SHOWN)..].concat()
+    /// The latest losses from crashes up to `until_ns`, each after a line break.
+    pub(crate) fn notes(&self, changes: &[StatusChange], until_ns: u64) -> String {
+        let crashes = |id: NodeId| {
+            let own = changes.iter().filter(|one| one.node == id.0 && one.at_ns <= until_ns);
+            own.filter(|one| one.health == Health::Down).count() as u64
+        };
+        let earlier = self.notes.iter().filter(|(id, restart, _)| *restart <= crashes(*id));
+        let notes: Vec<_> = earlier.map(|(.., note)| note.as_str()).collect();
+        notes[notes.len().saturating_sub(SHOWN)..].concat()
     }
 }

@@ -13,7 +13,8 @@ use super::connection::{Action, Connection, End};
 use super::frame::{Datagram, Frame, client_port, stream_number};
 use super::mailbox::Mailbox;
 use super::waiters::Waiters;
-use crate::host::{Engine, Timer};
+use crate::host::{Engine, Timer, lock};
+use crate::session::Session;
 
 /// The payload of a TCP segment on Ethernet.
 const SEGMENT: usize = 1460;
@@ -71,6 +72,8 @@ impl Net {
         self.listeners.insert(local.port(), listener);
         if receives(local, ip_of(self.hosts.me)) {
             self.out.push(Output::Listen(local.port()));
+        } else if let Some(session) = Session::try_current() {
+            lock(&session.local_listeners).insert(local);
         }
     }
 

@@ -4,9 +4,11 @@ use std::future::pending;
 use std::io;
 use std::process::Command;
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use rehearsal_tokio::experiments::sim::record::RunSummary;
 use rehearsal_tokio::prelude::*;
+use rehearsal_tokio::{fs, net};
 use tokio::time::sleep;
 
 use super::{Any, Settings, millis, scenario};
@@ -16,11 +18,15 @@ const SERVER_RETURNS: usize = 1;
 const SERVER_FAILS: usize = 2;
 const SERVER_FAILS_AT_FIRST: usize = 3;
 const CLIENT_FAILS: usize = 4;
+const SERVER_SYNCS: usize = 5;
+const LISTENS_ON_LOOPBACK: usize = 6;
+const READS_A_STATIC: usize = 7;
+const INVENTS_A_VALUE: usize = 8;
 
 const WORKLOAD: &str = "workload = { rate = '30/s', mix = { get = 1 } }";
 const SUPERVISOR: &str = "supervisor.restart_after = '100ms'";
 
-/// An empty map. `program` selects a mistake of `n2` or `client2`.
+/// An empty map. `program` selects a mistake, mostly of `n2` or `client2`.
 struct Empty;
 
 impl App for Empty {
@@ -33,16 +39,34 @@ impl App for Empty {
             ("n2", SERVER_RETURNS) => {}
             ("n2", SERVER_FAILS) => return Err(io::Error::other("bad address")),
             ("n2", SERVER_FAILS_AT_FIRST) if node.incarnation() < 4 => {}
+            ("n2", SERVER_SYNCS) => loop {
+                sleep(millis(100)).await;
+                fs::write("log", "entry").await?;
+                fs::File::open("log").await?.sync_all().await?;
+            },
+            ("n2", LISTENS_ON_LOOPBACK) => {
+                net::TcpListener::bind("127.0.0.1:80").await?.accept().await?;
+            }
+            ("n2", INVENTS_A_VALUE) => {
+                fs::write("log", "entry").await?;
+                node.terminated().await;
+            }
             _ => node.terminated().await,
         }
         Ok(())
     }
 
     async fn client(node: Node<Settings>, calls: Calls<MapService>) -> io::Result<()> {
-        if (node.name(), node.config().program) == ("client2", CLIENT_FAILS) {
-            return Err(io::Error::other("wrong port"));
+        static STARTS: AtomicU64 = AtomicU64::new(0);
+        let mut value = None;
+        match (node.name(), node.config().program) {
+            ("client2", CLIENT_FAILS) => return Err(io::Error::other("wrong port")),
+            (_, LISTENS_ON_LOOPBACK) => drop(net::TcpStream::connect("n2:80").await?),
+            (_, READS_A_STATIC) => value = Some(STARTS.fetch_add(1, Relaxed)),
+            (_, INVENTS_A_VALUE) => value = Some(1),
+            _ => {}
         }
-        calls.serve(async |_| Ok(RegisterReply::Value(None))).await
+        calls.serve(async |_| Ok(RegisterReply::Value(value))).await
     }
 }
 
@@ -52,6 +76,15 @@ fn text(program: usize, lines: &[&str]) -> String {
 
 fn head(program: usize, lines: &[&str]) -> RunSummary {
     run::<Empty>(&text(program, lines), 1).head
+}
+
+fn property_test(program: usize) -> Scenarios {
+    let settings = format!("[empty]\nprogram = {program}\n[workload.mix]\nget = 1");
+    Scenarios::new(entry::<Empty>()).tables(&settings).regressions(None).cases(4)
+}
+
+fn has_warning(head: &RunSummary, part: &str) -> bool {
+    head.warnings().iter().any(|warning| warning.text.contains(part))
 }
 
 #[track_caller]
@@ -81,12 +114,51 @@ fn a_restart_loop_that_never_ends_is_inconclusive() {
 
 const PAUSE: &str = "[[fault]]\nat = '1s'\nfor = '10ms'\npause = 'n1'";
 
+const LASTING_PAUSE: &str = "[[fault]]\nat = '1s'\npause = 'n1'";
+
 #[test]
-fn without_faults_every_client_must_succeed() {
+fn every_client_must_succeed_once_the_faults_have_ended() {
     let cause = "no operation of client2 succeeded: `App::client` failed: wrong port";
     assert_undecided(&head(CLIENT_FAILS, &[WORKLOAD]), cause);
-    assert_eq!(head(CLIENT_FAILS, &[WORKLOAD, PAUSE]).verdict, RunVerdict::Pass);
-    assert_eq!(head(WORKS, &[WORKLOAD]).verdict, RunVerdict::Pass);
+    assert_undecided(&head(CLIENT_FAILS, &[WORKLOAD, PAUSE]), cause);
+    assert_eq!(head(CLIENT_FAILS, &[WORKLOAD, LASTING_PAUSE]).verdict, RunVerdict::Pass);
+    assert_eq!(head(WORKS, &[WORKLOAD, PAUSE]).verdict, RunVerdict::Pass);
+    let failure = property_test(CLIENT_FAILS).run().unwrap_err().to_string();
+    assert!(failure.contains("inconclusive") && failure.contains(cause), "{failure}");
+}
+
+#[test]
+fn a_disk_fault_excuses_an_exit_only_after_a_write_has_failed() {
+    let fault = "[[fault]]\nat = '1s'\nfor = '500ms'\nwrite_error = 'n2'";
+    assert_eq!(head(SERVER_FAILS, &[WORKLOAD, fault]).violations[0].property, "server_exit");
+    assert_undecided(&head(SERVER_FAILS, &[WORKLOAD, SUPERVISOR, fault]), "restart loop");
+    let excused = head(SERVER_SYNCS, &[WORKLOAD, fault]);
+    assert_eq!(excused.verdict, RunVerdict::Pass);
+    assert!(has_warning(&excused, "exited with a faulty disk: `App::server` failed"));
+}
+
+#[test]
+fn a_listener_on_loopback_is_named_if_clients_fail() {
+    assert!(has_warning(&head(LISTENS_ON_LOOPBACK, &[WORKLOAD]), "listens on 127.0.0.1:80"));
+    assert!(!has_warning(&head(LISTENS_ON_LOOPBACK, &[]), "listens on"));
+}
+
+#[test]
+fn a_violation_that_does_not_repeat_is_blamed_on_a_static() {
+    let failure = |program| try_check(&text(program, &[WORKLOAD]), 2..3, &[entry::<Empty>()]);
+    assert!(failure(INVENTS_A_VALUE).unwrap_err().contains("violated: linearizable"));
+    let failure = failure(READS_A_STATIC).unwrap_err();
+    assert!(failure.contains("violated: deterministic") && failure.contains("static"), "{failure}");
+}
+
+#[test]
+fn a_violation_omits_the_losses_of_a_later_crash() {
+    let message = |at| {
+        let crash = format!("[[fault]]\nat = '{at}'\ncrash = 'n2'\nrestart_after = '1us'");
+        head(INVENTS_A_VALUE, &[WORKLOAD, &crash]).violations.remove(0).message
+    };
+    assert!(message("1us").contains("n2 lost these changes"));
+    assert!(!message("1s").contains("lost"));
 }
 
 #[test]
@@ -105,9 +177,10 @@ fn child_errors(name: &str, shrink_runs: &str) -> String {
 }
 
 fn passing_tests(program: usize) {
-    check(&text(program, &[WORKLOAD, PAUSE]), 2..4, &[entry::<Empty>()]);
-    let settings = format!("[empty]\nprogram = {program}\n[workload.mix]\nget = 1");
-    Scenarios::new(entry::<Empty>()).tables(&settings).regressions(None).cases(4).check();
+    check(&text(program, &[WORKLOAD, LASTING_PAUSE]), 2..4, &[entry::<Empty>()]);
+    if program == WORKS {
+        property_test(program).check();
+    }
 }
 
 #[test]
@@ -126,7 +199,7 @@ fn child_with_a_failing_client() {
 fn passing_tests_print_warnings() {
     let errors = child_errors("child_with_a_failing_client", "");
     let warning = "warning: no operation of client2 succeeded: `App::client` failed: wrong port";
-    assert_eq!(errors.matches(warning).count(), 2, "{errors}");
+    assert_eq!(errors.matches(warning).count(), 1, "{errors}");
     let errors = child_errors("child_without_mistakes", "");
     assert!(!errors.contains("warning"), "{errors}");
 }
