@@ -35,7 +35,7 @@ pub trait App: 'static {
 
     /// Runs each time a server starts. When it returns, the process exits.
     ///
-    /// Returning is a violation, unless the scenario has a `[supervisor]` or injects disk errors.
+    /// Returning is a violation, unless the scenario has a `[supervisor]` or the disk is faulty.
     /// `Ok` is also allowed after SIGTERM, and in a program without a workload.
     async fn server(node: Node<Self::Config>) -> io::Result<()>;
 

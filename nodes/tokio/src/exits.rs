@@ -17,8 +17,8 @@ pub(crate) struct Server {
     /// Whether it has not started since its last exit.
     pub(crate) is_down: bool,
     pub(crate) reason: &'static str,
-    /// Whether its disk has rejected a write, in any incarnation.
-    pub(crate) has_failed_write: bool,
+    /// Whether its disk has rejected a write or returned damaged data, in any incarnation.
+    pub(crate) has_disk_error: bool,
 }
 
 impl Exits {
@@ -31,6 +31,10 @@ impl Exits {
         server.early_exits = if uptime < STARTUP { server.early_exits + 1 } else { 0 };
         (server.is_down, server.reason) = (true, reason);
         server
+    }
+
+    pub(crate) fn is_any_down(&self) -> bool {
+        self.0.values().any(|server| server.is_down)
     }
 
     pub(crate) fn looping(&self) -> impl Iterator<Item = (&String, &Server)> {

@@ -80,6 +80,9 @@ impl<A: App> Protocol for Process<A> {
             incarnation: fx.incarnation(),
         };
         lock(&Session::current().losses).boot(me, &node.name, &host.fs(), fx);
+        if host.fs().is_damaged() {
+            lock(&Session::current().exits).server(&name).has_disk_error = true;
+        }
         let calls = is_client.then(Calls::new);
         let for_main = calls.clone();
         let main = async move {
@@ -124,7 +127,7 @@ impl<A: App> Protocol for Process<A> {
                 self.turn(fx, |host, _| host.fs().writeback_is_due(ino));
             }
             Input::WriteFailed { lost } => {
-                lock(&Session::current().exits).server(&self.name).has_failed_write = true;
+                lock(&Session::current().exits).server(&self.name).has_disk_error = true;
                 self.turn(fx, |host, _| host.fs().write_failed(lost));
             }
             Input::Call { id, operation } => {
@@ -142,6 +145,14 @@ impl<A: App> Protocol for Process<A> {
         event: ConnectionEvent,
         fx: &mut Effects<'_, Self>,
     ) {
+        if event == ConnectionEvent::Refused {
+            let session = Session::current();
+            if let Some(address) = lock(&session.local_listeners).get(&(peer, stream.port)) {
+                session.warn(&format!(
+                    "the program listens on {address}, which other nodes cannot reach"
+                ));
+            }
+        }
         self.turn(fx, |host, _| host.net().stream_event(peer, stream, event));
     }
 
@@ -186,15 +197,7 @@ impl<A: App> Protocol for Process<A> {
             session.warn(&format!("the program restarts in a loop on {name}: {}", server.reason));
         }
         lock(&session.warnings).iter().for_each(|text| run.warn(text));
-        let failing: Vec<_> = lock(&session.tally).failing_clients().collect();
-        failing.iter().for_each(|text| run.warn(text));
-        if !failing.is_empty() {
-            for address in &*lock(&session.local_listeners) {
-                run.warn(&format!(
-                    "the program listens on {address}, which other nodes cannot reach"
-                ));
-            }
-        }
+        lock(&session.tally).failing_clients().for_each(|text| run.warn(&text));
         if lock(&session.tally).is_one_sided() {
             run.unchecked(&["linearizable"], "only one kind of operation ever succeeded");
         }

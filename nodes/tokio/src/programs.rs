@@ -39,7 +39,10 @@ pub(crate) async fn run_server<A: App>(node: Node<A::Config>) {
     }
     if has_bad_disk {
         let hint = "to restart it, set `supervisor.restart_after`";
-        session.warn(&format!("the program exited with a faulty disk: {reason} ({hint})"));
+        let name = &node.name;
+        session.warn(&format!(
+            "the program exited on {name}, whose disk is faulty: {reason} ({hint})"
+        ));
     } else if result.is_err() || has_workload::<A>() {
         // The engine excuses a stall while servers are down, so a failed recovery would pass.
         let hint = "to allow this, set `supervisor.restart_after`";

@@ -23,8 +23,8 @@ const THREAD: &str = "a thread that the program or a library started. Use \
     `tokio::spawn` or `spawn_blocking`";
 const PLATFORM: &str = "`HashMap` order, `rand`, `Instant` or `SystemTime`, which are controlled \
     only on Linux with glibc";
-const ONCE: &str = "a static that is initialized on first use, such as a `LazyLock`, because later \
-    runs agree. Initialize it before the test";
+const ONCE: &str = "a static that the first run fills, such as a cache or a `LazyLock`, because later \
+    runs agree. Pass a cache as an argument, and initialize a `LazyLock` before the test";
 const GLOBAL: &str = "state outside the simulation: a static counter or cache, a task ID, \
     `futures::select!`, a hasher seeded by addresses (ahash, foldhash) or `std::fs`";
 

@@ -19,6 +19,9 @@ use crate::{fs, logs, panics};
 /// Large enough for the futures of an unoptimized build.
 const STACK_BYTES: usize = 16 << 20;
 
+/// How long a server may take to recover from a fault, as for the property `progress`.
+const RECOVERY_NS: u64 = 5_000_000_000;
+
 pub(crate) const FOREIGN_THREAD: &str = "the program uses a thread, which is not simulated";
 
 /// What a run adds to its trace.
@@ -33,14 +36,14 @@ pub(crate) enum Verbosity {
 pub(crate) struct Session {
     pub(crate) verbosity: Verbosity,
     pub(crate) has_supervisor: bool,
-    /// Whether a fault corrupts or erases data, which a node cannot always notice.
-    damages_disks: bool,
+    /// Whether a fault erases or overwrites data without marking a record as defective.
+    erases_data: bool,
     pub(crate) subscriber: Dispatch,
     /// For each client that has started, whether its latest process has finished.
     pub(crate) clients: Mutex<BTreeMap<NodeId, bool>>,
     pub(crate) warnings: Mutex<BTreeSet<String>>,
-    /// The loopback addresses on which nodes have listened.
-    pub(crate) local_listeners: Mutex<BTreeSet<SocketAddr>>,
+    /// The loopback address of each listener that has one, by node and port.
+    pub(crate) local_listeners: Mutex<BTreeMap<(NodeId, u16), SocketAddr>>,
     pub(crate) tally: Mutex<Tally>,
     pub(crate) exits: Mutex<Exits>,
     pub(crate) losses: Mutex<fs::Losses>,
@@ -68,7 +71,7 @@ impl Session {
 
     /// Whether a server's disk may be the reason for its exit.
     pub(crate) fn has_bad_disk(&self, server: &Server) -> bool {
-        self.damages_disks || server.has_failed_write
+        self.erases_data || server.has_disk_error
     }
 
     /// Remembers why a server's or a client's function last returned.
@@ -88,8 +91,11 @@ impl Session {
         };
         let healed_ns = record.faults.iter().try_fold(0, |end, fault| Some(fault.to_ns?.max(end)));
         let Some(healed_ns) = healed_ns else { return };
-        for text in lock(&self.tally).clients_left_out(healed_ns) {
-            undecided("every client takes part", text);
+        let grace_ns = if record.faults.is_empty() { 0 } else { RECOVERY_NS };
+        if !lock(&self.exits).is_any_down() {
+            for text in lock(&self.tally).clients_left_out(healed_ns, healed_ns + grace_ns) {
+                undecided("every client takes part", text);
+            }
         }
         if self.has_supervisor {
             let is_stuck = |server: &Server| server.is_down && !self.has_bad_disk(server);
@@ -133,7 +139,7 @@ pub(crate) fn isolate<T: Send>(
     let session = Arc::new(Session {
         verbosity,
         has_supervisor: plan.supervisor.restart_after.is_some(),
-        damages_disks: damages_disks(plan),
+        erases_data: erases_data(plan),
         subscriber,
         clients,
         warnings,
@@ -157,10 +163,9 @@ pub(crate) fn isolate<T: Send>(
     result.unwrap_or_else(|panic| panic!("{}", panics::text(&*panic)))
 }
 
-fn damages_disks(plan: &Plan) -> bool {
-    use DiskFault::{Full, Slow, Stall, WriteError};
-    plan.faults.iter().any(|planned| match &planned.fault {
-        Fault::Disk { fault, .. } => !matches!(fault, Stall | Slow(_) | Full | WriteError),
-        _ => false,
-    })
+fn erases_data(plan: &Plan) -> bool {
+    use DiskFault::{MisdirectedWrite, Wipe};
+    plan.faults
+        .iter()
+        .any(|one| matches!(one.fault, Fault::Disk { fault: MisdirectedWrite | Wipe, .. }))
 }

@@ -40,18 +40,23 @@ impl Tally {
 
     /// Describes each client of which no operation succeeded.
     pub(crate) fn failing_clients(&self) -> impl Iterator<Item = String> {
-        self.failing_since(0)
+        self.failing(0, 0)
     }
 
-    /// Describes those that kept failing after the faults had ended, while another client was served.
-    pub(crate) fn clients_left_out(&self, healed_ns: u64) -> impl Iterator<Item = String> {
-        self.failing_since(healed_ns).filter(move |_| self.last_success_ns >= Some(healed_ns))
+    /// Describes those that kept failing from `from_ns` to `until_ns`, while another was served.
+    pub(crate) fn clients_left_out(
+        &self,
+        from_ns: u64,
+        until_ns: u64,
+    ) -> impl Iterator<Item = String> {
+        self.failing(from_ns, until_ns).filter(move |_| self.last_success_ns >= Some(from_ns))
     }
 
-    fn failing_since(&self, from_ns: u64) -> impl Iterator<Item = String> {
+    fn failing(&self, from_ns: u64, until_ns: u64) -> impl Iterator<Item = String> {
         let failing = self.clients.iter().filter(move |(_, starts)| {
-            let calls = starts.iter().flatten().filter(|start| **start >= from_ns);
-            calls.count() as u64 >= MIN_CALLS
+            let starts = starts.as_deref().unwrap_or_default();
+            let calls = starts.iter().filter(|start| **start >= from_ns).count() as u64;
+            calls >= MIN_CALLS && starts.last() >= Some(&until_ns)
         });
         failing.map(|(index, _)| {
             let cause = self.returns.get(index).map(|text| format!(": {text}")).unwrap_or_default();

@@ -85,6 +85,11 @@ impl Fs {
         fs
     }
 
+    /// Whether the disk has a corrupt or unreadable record. A torn one is normal after a crash.
+    pub(crate) fn is_damaged(&self) -> bool {
+        self.log.iter().any(|record| record.defect.is_some_and(|defect| defect != Defect::Torn))
+    }
+
     /// Damages one byte for each defective record. A record may hold metadata or overwritten data,
     /// so the byte is chosen among those that the program can still read. Corruption is logged, so
     /// that it happens once and stays in place.

@@ -73,7 +73,7 @@ impl Net {
         if receives(local, ip_of(self.hosts.me)) {
             self.out.push(Output::Listen(local.port()));
         } else if let Some(session) = Session::try_current() {
-            lock(&session.local_listeners).insert(local);
+            lock(&session.local_listeners).insert((self.hosts.me, local.port()), local);
         }
     }
 

@@ -22,6 +22,9 @@ const SERVER_SYNCS: usize = 5;
 const LISTENS_ON_LOOPBACK: usize = 6;
 const READS_A_STATIC: usize = 7;
 const INVENTS_A_VALUE: usize = 8;
+const LISTENS: usize = 9;
+const HANGS_AFTER_A_RESTART: usize = 10;
+const FAILS_AFTER_A_RESTART: usize = 11;
 
 const WORKLOAD: &str = "workload = { rate = '30/s', mix = { get = 1 } }";
 const SUPERVISOR: &str = "supervisor.restart_after = '100ms'";
@@ -47,6 +50,14 @@ impl App for Empty {
             ("n2", LISTENS_ON_LOOPBACK) => {
                 net::TcpListener::bind("127.0.0.1:80").await?.accept().await?;
             }
+            ("n2", HANGS_AFTER_A_RESTART) if node.incarnation() > 0 => pending().await,
+            ("n2", LISTENS | HANGS_AFTER_A_RESTART) => {
+                let listener = net::TcpListener::bind("0.0.0.0:80").await?;
+                loop {
+                    listener.accept().await?;
+                }
+            }
+            ("n2", FAILS_AFTER_A_RESTART) if node.incarnation() > 0 => {}
             ("n2", INVENTS_A_VALUE) => {
                 fs::write("log", "entry").await?;
                 node.terminated().await;
@@ -62,6 +73,11 @@ impl App for Empty {
         match (node.name(), node.config().program) {
             ("client2", CLIENT_FAILS) => return Err(io::Error::other("wrong port")),
             (_, LISTENS_ON_LOOPBACK) => drop(net::TcpStream::connect("n2:80").await?),
+            (_, LISTENS | HANGS_AFTER_A_RESTART) => {
+                let connect = || net::TcpStream::connect("n2:80");
+                let perform = async |_| connect().await.map(|_| RegisterReply::Value(None));
+                return calls.serve(perform).await;
+            }
             (_, READS_A_STATIC) => value = Some(STARTS.fetch_add(1, Relaxed)),
             (_, INVENTS_A_VALUE) => value = Some(1),
             _ => {}
@@ -120,9 +136,14 @@ const LASTING_PAUSE: &str = "[[fault]]\nat = '1s'\npause = 'n1'";
 fn every_client_must_succeed_once_the_faults_have_ended() {
     let cause = "no operation of client2 succeeded: `App::client` failed: wrong port";
     assert_undecided(&head(CLIENT_FAILS, &[WORKLOAD]), cause);
-    assert_undecided(&head(CLIENT_FAILS, &[WORKLOAD, PAUSE]), cause);
-    assert_eq!(head(CLIENT_FAILS, &[WORKLOAD, LASTING_PAUSE]).verdict, RunVerdict::Pass);
-    assert_eq!(head(WORKS, &[WORKLOAD, PAUSE]).verdict, RunVerdict::Pass);
+    let long = |program, fault| {
+        run::<Empty>(&text(program, &[WORKLOAD, fault]).replace("'2s'", "'7s'"), 1).head
+    };
+    assert_undecided(&long(CLIENT_FAILS, PAUSE), cause);
+    // The faults may still explain these failures.
+    assert_eq!(head(CLIENT_FAILS, &[WORKLOAD, PAUSE]).verdict, RunVerdict::Pass);
+    assert_eq!(long(CLIENT_FAILS, LASTING_PAUSE).verdict, RunVerdict::Pass);
+    assert_eq!(long(WORKS, PAUSE).verdict, RunVerdict::Pass);
     let failure = property_test(CLIENT_FAILS).run().unwrap_err().to_string();
     assert!(failure.contains("inconclusive") && failure.contains(cause), "{failure}");
 }
@@ -134,13 +155,28 @@ fn a_disk_fault_excuses_an_exit_only_after_a_write_has_failed() {
     assert_undecided(&head(SERVER_FAILS, &[WORKLOAD, SUPERVISOR, fault]), "restart loop");
     let excused = head(SERVER_SYNCS, &[WORKLOAD, fault]);
     assert_eq!(excused.verdict, RunVerdict::Pass);
-    assert!(has_warning(&excused, "exited with a faulty disk: `App::server` failed"));
+    assert!(has_warning(&excused, "on n2, whose disk is faulty: `App::server` failed"));
 }
 
 #[test]
-fn a_listener_on_loopback_is_named_if_clients_fail() {
+fn damage_to_another_disk_does_not_excuse_an_exit() {
+    let rot = "[[fault]]\nat = '500ms'\nbit_rot = { nodes = 'n1', records = 1 }\noptional = true";
+    let crash = "[[fault]]\nat = '1s'\ncrash = 'n2'\nrestart_after = '1ms'";
+    let violations = head(FAILS_AFTER_A_RESTART, &[WORKLOAD, rot, crash]).violations;
+    assert_eq!(violations[0].property, "server_exit");
+}
+
+#[test]
+fn the_property_test_finds_a_server_that_hangs_after_a_restart() {
+    let failure = property_test(HANGS_AFTER_A_RESTART).cases(16).run().unwrap_err().to_string();
+    assert!(failure.contains("violated: progress"), "{failure}");
+    property_test(LISTENS).check();
+}
+
+#[test]
+fn a_listener_on_loopback_is_named_if_it_refuses_a_connection() {
     assert!(has_warning(&head(LISTENS_ON_LOOPBACK, &[WORKLOAD]), "listens on 127.0.0.1:80"));
-    assert!(!has_warning(&head(LISTENS_ON_LOOPBACK, &[]), "listens on"));
+    assert!(!has_warning(&head(LISTENS, &[WORKLOAD]), "listens on"));
 }
 
 #[test]
