@@ -31,6 +31,11 @@ pub(crate) async fn run(node: Node<Settings>) -> io::Result<()> {
         // The commit index is not saved, so a leader that kept its role across a restart could serve
         // reads from an old state.
         enable_leader_restore: Some(false),
+        // A heartbeat must outlast a round trip, and the default of 50 ms is too short for some
+        // generated networks.
+        heartbeat_interval: 100,
+        election_timeout_min: 300,
+        election_timeout_max: 600,
         ..openraft::Config::default()
     };
     let mistake = node.config().mistake;

@@ -31,11 +31,11 @@ fn an_early_acknowledgement_loses_writes_when_all_servers_crash() {
     assert_eq!(violations(""), [""; 0]);
 }
 
-/// openraft cancels a heartbeat after 50 ms, and a handshake and a request take 80 ms here.
+/// openraft cancels a heartbeat after 100 ms, and a handshake and a request take 160 ms here.
 #[test]
 fn a_cancelled_call_keeps_its_connection() {
-    let text = "duration = '4s'\nnetwork.latency = '20ms'\n\
-                [workload]\nrate = '10/s'\nmix = { get = 0.5, put = 0.5 }\nstart = '1s'\nstop = '3s'";
+    let text = "duration = '6s'\nnetwork.latency = '40ms'\n\
+                [workload]\nrate = '10/s'\nmix = { get = 0.5, put = 0.5 }\nstart = '2s'\nstop = '4s'";
     let head = run::<Store>(text, 1).head;
     assert_eq!(head.verdict, RunVerdict::Pass, "{:?}", head.violations);
     assert_eq!(head.operations.ok, head.operations.called);
