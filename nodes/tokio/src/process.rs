@@ -132,7 +132,7 @@ impl<A: App> Protocol for Process<A> {
             }
             Input::Call { id, operation } => {
                 let calls = self.calls.clone().expect("only clients receive calls");
-                lock(&Session::current().tally).call(id, operation.kind(), self.index, fx.now().0);
+                lock(&Session::current().tally).call(id, operation.kind(), self.index);
                 self.turn(fx, |_, _| calls.push(id, operation));
             }
         }
@@ -198,9 +198,6 @@ impl<A: App> Protocol for Process<A> {
         }
         lock(&session.warnings).iter().for_each(|text| run.warn(text));
         lock(&session.tally).failing_clients().for_each(|text| run.warn(&text));
-        if lock(&session.tally).is_one_sided() {
-            run.unchecked(&["linearizable"], "only one kind of operation ever succeeded");
-        }
         // Without a workload, the clients' functions are the run's job.
         let clients = lock(&session.clients);
         if !programs::has_workload::<A>() && !clients.is_empty() {
@@ -227,7 +224,8 @@ impl<A: App> Process<A> {
         }
         self.host.net().flush(fx);
         for (id, outcome) in self.calls.iter().flat_map(Calls::take_outcomes) {
-            lock(&Session::current().tally).end(id, matches!(outcome, Outcome::Ok(_)));
+            let is_ok = matches!(outcome, Outcome::Ok(_));
+            lock(&Session::current().tally).end(id, is_ok, fx.now().0);
             fx.reply(id, outcome);
         }
         self.set_wake_timer(sleep, fx);

@@ -19,9 +19,6 @@ use crate::{fs, logs, panics};
 /// Large enough for the futures of an unoptimized build.
 const STACK_BYTES: usize = 16 << 20;
 
-/// How long a server may take to recover from a fault, as for the property `progress`.
-const RECOVERY_NS: u64 = 5_000_000_000;
-
 pub(crate) const FOREIGN_THREAD: &str = "the program uses a thread, which is not simulated";
 
 /// What a run adds to its trace.
@@ -89,15 +86,17 @@ impl Session {
             head.expectations.push(Measured { expect: expect.to_owned(), measured, holds: None });
             head.verdict = RunVerdict::Inconclusive;
         };
-        let healed_ns = record.faults.iter().try_fold(0, |end, fault| Some(fault.to_ns?.max(end)));
-        let Some(healed_ns) = healed_ns else { return };
-        let grace_ns = if record.faults.is_empty() { 0 } else { RECOVERY_NS };
         if !lock(&self.exits).is_any_down() {
-            for text in lock(&self.tally).clients_left_out(healed_ns, healed_ns + grace_ns) {
+            let tally = lock(&self.tally);
+            for text in tally.clients_left_out(&record.faults) {
                 undecided("every client takes part", text);
             }
+            if tally.is_one_sided(&record.faults) {
+                let text = "only one kind of operation ever succeeded".to_owned();
+                undecided("the history can show a violation", text);
+            }
         }
-        if self.has_supervisor {
+        if self.has_supervisor && record.faults.iter().all(|fault| fault.to_ns.is_some()) {
             let is_stuck = |server: &Server| server.is_down && !self.has_bad_disk(server);
             for (name, server) in lock(&self.exits).looping().filter(|(_, one)| is_stuck(one)) {
                 let text = format!("{name} is in a restart loop: {}", server.reason);

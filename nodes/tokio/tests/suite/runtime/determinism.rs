@@ -113,7 +113,10 @@ fn lazy_initialization_is_named() {
         sleep(millis(1 + IS_INITIALIZED.swap(1, Relaxed))).await;
         Ok(())
     });
-    assert_names(&try_check(&scenario, [1], &[entry::<Any>()]).unwrap_err(), "a static that is");
+    assert_names(
+        &try_check(&scenario, [1], &[entry::<Any>()]).unwrap_err(),
+        "a static that the first",
+    );
 }
 
 #[test]

@@ -130,18 +130,20 @@ fn a_restart_loop_that_never_ends_is_inconclusive() {
 
 const PAUSE: &str = "[[fault]]\nat = '1s'\nfor = '10ms'\npause = 'n1'";
 
-const LASTING_PAUSE: &str = "[[fault]]\nat = '1s'\npause = 'n1'";
+const EARLY_PAUSE: &str = "[[fault]]\nat = '1ms'\nfor = '10ms'\npause = 'n1'";
+const LASTING_PAUSE: &str = "[[fault]]\nat = '1ms'\npause = 'n1'";
 
 #[test]
-fn every_client_must_succeed_once_the_faults_have_ended() {
+fn every_client_must_succeed_unless_a_fault_prevents_it() {
     let cause = "no operation of client2 succeeded: `App::client` failed: wrong port";
     assert_undecided(&head(CLIENT_FAILS, &[WORKLOAD]), cause);
+    assert_undecided(&head(CLIENT_FAILS, &[WORKLOAD, PAUSE]), cause);
     let long = |program, fault| {
         run::<Empty>(&text(program, &[WORKLOAD, fault]).replace("'2s'", "'7s'"), 1).head
     };
-    assert_undecided(&long(CLIENT_FAILS, PAUSE), cause);
+    assert_undecided(&long(CLIENT_FAILS, EARLY_PAUSE), cause);
     // The faults may still explain these failures.
-    assert_eq!(head(CLIENT_FAILS, &[WORKLOAD, PAUSE]).verdict, RunVerdict::Pass);
+    assert_eq!(head(CLIENT_FAILS, &[WORKLOAD, EARLY_PAUSE]).verdict, RunVerdict::Pass);
     assert_eq!(long(CLIENT_FAILS, LASTING_PAUSE).verdict, RunVerdict::Pass);
     assert_eq!(long(WORKS, PAUSE).verdict, RunVerdict::Pass);
     let failure = property_test(CLIENT_FAILS).run().unwrap_err().to_string();
