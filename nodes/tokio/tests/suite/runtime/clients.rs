@@ -112,7 +112,8 @@ fn a_run_in_which_nothing_succeeds_names_the_error() {
 #[test]
 fn a_search_in_which_nothing_succeeds_names_the_error() {
     let settings = format!("[local]\nprogram = {CANNOT_CONNECT}");
-    let failure = Scenarios::new(entry::<Local>()).tables(&settings).cases(1).run().unwrap_err();
+    let test = Scenarios::new(entry::<Local>()).tables(&settings).regressions(None);
+    let failure = test.cases(1).run().unwrap_err();
     assert!(failure.to_string().contains("`App::client` failed: refused"), "{failure}");
 }
 
