@@ -124,7 +124,7 @@ pub(crate) fn budget_hint(small: &Shrunk, budget: Budget) -> String {
     if small.spent.runs < budget.runs && small.spent.events < budget.events {
         return String::new();
     }
-    let more = budget.runs.saturating_mul(10);
+    let more = budget.runs.max(1).saturating_mul(10);
     format!("hint: shrinking used up its budget. To raise it, set {SHRINK_RUNS}={more}\n")
 }
 

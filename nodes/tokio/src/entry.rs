@@ -74,8 +74,8 @@ fn with_default_check(plan: &Plan) -> Cow<'_, Plan> {
 /// Adds what the engine cannot know to a run's record.
 fn finish<A: App>(plan: &Plan, record: &mut Record) {
     let session = Session::current();
-    session.check_setup(record);
     session.annotate(record);
+    session.check_setup(record);
     let head = &mut record.head;
     if has_workload::<A>() && plan.expectations.is_empty() && head.verdict == RunVerdict::Pass {
         let (expect, measured) = ("something is checked", "add a `[workload]` or an `[[expect]]`");

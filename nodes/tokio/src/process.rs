@@ -15,7 +15,7 @@ use rehearsal_sim::bug::NoBugs;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::invariant::Invariant;
 use rehearsal_sim::protocol::{
-    Boot, ConnectionEvent, Defect, Input, NodeId, NodeStatus, Protocol, StreamId,
+    Boot, ConnectionEvent, Defect, Input, NodeId, NodeStatus, Protocol, Reachability, StreamId,
 };
 use rehearsal_sim::service::{Operation, Outcome};
 use rehearsal_sim::time::Span;
@@ -174,6 +174,14 @@ impl<A: App> Protocol for Process<A> {
 
     fn standing(&self) -> NodeStatus {
         self.status
+    }
+
+    /// Only the program knows which servers it needs, so any may be.
+    fn missing_quorum(nodes: &Reachability<'_, Self>) -> Option<String> {
+        let mut roles = (0..).map(NodeId).zip(nodes.roles);
+        let (id, _) =
+            roles.find(|(id, role)| **role == ClientServer::Server && !(nodes.up)(*id))?;
+        Some(format!("n{} is not running", id.0 + 1))
     }
 
     fn uses(_: &A::Config) -> Option<Uses> {

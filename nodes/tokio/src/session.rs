@@ -92,7 +92,11 @@ impl Session {
                 undecided("every client takes part", text);
             }
             if tally.is_one_sided(&record.faults) {
-                let text = "only one kind of operation ever succeeded".to_owned();
+                let cause = lock(&self.returns).get("client").map(|text| format!("; note: {text}"));
+                let text = format!(
+                    "only one kind of operation ever succeeded{}",
+                    cause.unwrap_or_default()
+                );
                 undecided("the history can show a violation", text);
             }
         }

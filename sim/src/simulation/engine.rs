@@ -201,16 +201,9 @@ impl<'a> dyn Engine<'a> + '_ {
 
     /// How long an operation may be pending before it counts as stalled.
     pub(super) fn longest_wait(&self) -> Span {
-        let (env, wait) = (self.env(), self.checker().longest_wait());
-        let Some(transport) = &env.transport else { return wait };
-        let mut backoff = self.plan().settings().connections.max_retransmit_timeout.0;
-        if transport.has_streams {
-            // The delay doubles from at most a second, so it cannot outgrow the period of the faults.
-            let first_fault = env.bands.first().map_or(u64::MAX, |band| band.from_ns);
-            let period = env.last_fault_end.0.saturating_sub(first_fault);
-            backoff = backoff.min(period.saturating_add(Span::secs(1).0));
-        }
-        Span(wait.0.saturating_add(backoff))
+        let wait = self.checker().longest_wait();
+        let backoff = self.plan().settings().connections.max_retransmit_timeout;
+        if self.env().transport.is_some() { Span(wait.0.saturating_add(backoff.0)) } else { wait }
     }
 
     /// Applies the plan's disk capacities.

@@ -2,6 +2,7 @@
 
 use super::engine::Engine;
 use super::operation_log::{Row, Status};
+use super::transport::Transport;
 use crate::time::{SimTime, Span};
 
 /// How long a cluster without faults may go without a success.
@@ -71,7 +72,7 @@ impl<'a> dyn Engine<'a> + '_ {
             env.operation_log.rows.iter().rev().take_while(|row| row.called >= last_success);
         let began = outage.last().map_or(since, |first| first.called.min(since));
         let what = format!("{} and none succeeded since {began}", pending(open.count() + 1));
-        self.stalled(what, (since, env.now), DEADLINE.max(self.longest_wait()))
+        self.stalled(what, (since, env.now), DEADLINE.max(self.recovery_time()))
     }
 
     /// Checks the operations that were called after the last success and failed or timed out.
@@ -100,12 +101,24 @@ impl<'a> dyn Engine<'a> + '_ {
             return Progress::Excused(format!("{what}: {reason}"));
         }
         // After a fault, the protocol's own timeouts decide how long recovery takes.
-        let recovery = if env.fault_log.is_empty() { Span::ZERO } else { self.longest_wait() };
+        let recovery = if env.fault_log.is_empty() { Span::ZERO } else { self.recovery_time() };
         self.stalled(what, (since, until), DEADLINE.max(recovery))
     }
 
+    /// How long recovery may take. Streams back off for minutes, which would leave most runs without
+    /// a verdict, so [`Self::stalled`] counts from their last retransmission instead.
+    fn recovery_time(&self) -> Span {
+        if self.streams().is_some() { self.checker().longest_wait() } else { self.longest_wait() }
+    }
+
+    fn streams(&self) -> Option<&Transport> {
+        self.env().transport.as_deref().filter(|transport| transport.has_streams)
+    }
+
     fn stalled(&self, what: String, (from, to): (SimTime, SimTime), deadline: Span) -> Progress {
-        let observed = Span(to.0.saturating_sub(from.max(self.env().last_fault_end).0));
+        let env = self.env();
+        let backoff = self.streams().map_or(SimTime::ZERO, |it| it.last_backoff(env.now));
+        let observed = Span(to.0.saturating_sub(from.max(env.last_fault_end).max(backoff).0));
         match self.reason_to_wait() {
             Some(reason) => Progress::Excused(what + &reason),
             None if observed < deadline => Progress::TooEarly(format!(

@@ -100,7 +100,9 @@ impl<'a> dyn Engine<'a> + '_ {
             socket.backoff = 0;
             return;
         }
-        self.start_retransmit_timer(id, self.now());
+        let now = self.now();
+        self.transport().last_timeout = now;
+        self.start_retransmit_timer(id, now);
     }
 
     /// Handles an acknowledgement during loss recovery: retransmits without waiting for the timer.

@@ -25,6 +25,7 @@ use super::link_counters::LinkCounters;
 use crate::plan::{Connections, Plan};
 use crate::protocol::{NodeId, StreamId};
 use crate::record::{ConnectionChange, Detail, RowKind};
+use crate::time::SimTime;
 
 /// All connections of a run.
 #[derive(Debug)]
@@ -49,6 +50,8 @@ pub(crate) struct Transport {
     sent: LinkCounters,
     /// In a script, the packets that wait for a command, in send order.
     parked: Vec<u32>,
+    /// When a timer last caused a retransmission.
+    last_timeout: SimTime,
 }
 
 impl Transport {
@@ -71,7 +74,14 @@ impl Transport {
             packets: Vec::new(),
             sent: LinkCounters::new(nodes, env.metadata.messages.len() + 1),
             parked: Vec::new(),
+            last_timeout: SimTime::ZERO,
         }))
+    }
+
+    /// The last time at which a connection was waiting to retransmit.
+    pub(super) fn last_backoff(&self, now: SimTime) -> SimTime {
+        let is_waiting = |socket: &Socket| socket.backoff > 0 && socket.retransmit_timer.is_some();
+        if self.sockets.iter().flatten().any(|it| is_waiting(it)) { now } else { self.last_timeout }
     }
 }
 

@@ -7,7 +7,7 @@ const SWARM: &str = include_str!("../scenarios/swarm.toml");
 
 #[test]
 fn generated_schedules_are_linearizable_and_install_snapshots() {
-    let runs = Vec::from_iter((0..4).map(|seed| run::<Store>(SWARM, seed).head));
+    let runs = Vec::from_iter((0..10).map(|seed| run::<Store>(SWARM, seed).head));
     for head in &runs {
         assert_eq!(head.verdict, RunVerdict::Pass, "{:?}", head.violations);
         assert!(head.operations.ok > 0);

@@ -176,6 +176,19 @@ fn the_property_test_finds_a_server_that_hangs_after_a_restart() {
 }
 
 #[test]
+fn a_stall_counts_from_the_last_retransmission_while_all_servers_run() {
+    let violations = |program, lines: &[&str]| {
+        let scenario = text(program, &[&[WORKLOAD], lines].concat()).replace("'2s'", "'30s'");
+        Vec::from_iter(run::<Empty>(&scenario, 1).head.violations.into_iter().map(|it| it.property))
+    };
+    let restarts = "[[fault]]\nat = '1s'\nevery = '20s'\ncrash = 'n2'\nrestart_after = '1ms'";
+    assert_eq!(violations(HANGS_AFTER_A_RESTART, &[restarts]), ["progress"]);
+    assert_eq!(violations(LISTENS, &[restarts]), [""; 0]);
+    assert_eq!(violations(LISTENS, &["[[fault]]\nat = '1s'\nkill = 'n2'"]), [""; 0]);
+    assert_eq!(violations(LISTENS, &["network.loss = 0.99"]), [""; 0]);
+}
+
+#[test]
 fn a_listener_on_loopback_is_named_if_it_refuses_a_connection() {
     assert!(has_warning(&head(LISTENS_ON_LOOPBACK, &[WORKLOAD]), "listens on 127.0.0.1:80"));
     assert!(!has_warning(&head(LISTENS, &[WORKLOAD]), "listens on"));
