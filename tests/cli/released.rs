@@ -196,3 +196,26 @@ fn a_recorded_pipeline_script_still_matches() {
     dir.write("wrong.txt", script.replacen("InputSent { id: 0,", "InputSent { id: 9,", 1));
     dir.run_line("script wrong.txt").exits(1);
 }
+
+#[test]
+#[ignore = "full tier"]
+fn python_and_go_programs_keep_their_digests() {
+    let (dir, folder) = (TestDir::new(), fixture("../ffaa1096/programs"));
+    let go = dir.program("go".as_ref(), &["env", "GOVERSION"]).output().expect("Go is installed");
+    let go = String::from_utf8(go.stdout).unwrap();
+    let pinned = fs::read_to_string(folder.join("digests.txt")).unwrap();
+    if !pinned.contains(&go) {
+        rehearsal_test_support::report_skip(&format!("broadcast has no digest for {}", go.trim()));
+    }
+    for line in pinned.lines().skip(1) {
+        let words = Vec::from_iter(line.split(' '));
+        let [program, scenario, seed, digest, ref version @ ..] = words[..] else {
+            panic!("{line}")
+        };
+        if version.iter().all(|version| *version == go.trim()) {
+            let program = folder.join(program).display().to_string();
+            let args = ["run", scenario, "--seed", seed, "--json", "--no-trace", "--bin", &program];
+            assert_eq!(dir.run(&args).exits(0).json()["digest"], digest, "{line}");
+        }
+    }
+}

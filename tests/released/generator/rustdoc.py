@@ -12,8 +12,20 @@ Json = Any
 # Rustdoc reports where a foreign item is defined, which is often a private module. The public
 # path is usually `std::module::Name` or `crate::Name`. These are the exceptions.
 FOREIGN_PATHS = {
+    "AsyncRead": "tokio::io",
+    "AsyncSeek": "tokio::io",
+    "AsyncWrite": "tokio::io",
+    "Connection": "hyper_util::client::legacy::connect",
+    "Connected": "tonic::transport::server",
     "DeserializeOwned": "serde::de",
+    "Interest": "tokio::io",
+    "Listener": "axum::serve",
+    "ReadBuf": "tokio::io",
+    "Ready": "tokio::io",
     "Strategy": "proptest::strategy",
+    "Stream": "futures_core",
+    "TcpConnectInfo": "tonic::transport::server",
+    "TokioIo": "hyper_util::rt",
 }
 
 
@@ -33,7 +45,7 @@ class Item:
 class Api:
     """The public items of a set of crates, except those at the paths in `unstable`."""
 
-    def __init__(self, files: list[Path], unstable: Iterable[str] = ()) -> None:
+    def __init__(self, files: list[Path], unstable: Iterable[str], only: str | None) -> None:
         self.crates = {file.stem: json.loads(file.read_bytes()) for file in sorted(files)}
         self.definitions = {
             (summary["kind"], *summary["path"]): Item(name, key)
@@ -45,8 +57,9 @@ class Api:
         self.unstable.update([self._resolve(path) for path in unstable])
         self.modules: dict[str, list[str]] = {}
         self.paths: dict[Item, list[str]] = defaultdict(list)
-        for name, crate in self.crates.items():
-            self._walk(name, Item(name, str(crate["root"])))
+        self.roots = [only] if only else list(self.crates)
+        for name in self.roots:
+            self._walk(name, Item(name, str(self.crates[name]["root"])))
 
     def get(self, crate: str, key: int | str) -> Json:
         """Returns an item's description, or None if it is private, unstable or foreign."""
@@ -102,9 +115,11 @@ class Api:
 
     def _walk(self, path: str, module: Item) -> None:
         members = [(name, one) for name, one in self._members(module) if one not in self.unstable]
-        self.modules[path] = sorted({name for name, _ in members})
+        if module.crate in self.roots:
+            self.modules[path] = sorted({name for name, _ in members})
         for name, item in members:
             self.paths[item].append(f"{path}::{name}")
             found = self.get(item.crate, item.id)
-            if found and "module" in found["inner"]:
+            # Rustdoc also lists a private module that has the name of a re-exported function.
+            if found and "module" in found["inner"] and found["visibility"] == "public":
                 self._walk(f"{path}::{name}", item)

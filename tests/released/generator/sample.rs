@@ -69,3 +69,12 @@ impl Engine {
     pub fn run(&self) {}
     pub fn tune(&self) {}
 }
+
+pub async fn connect() -> Option<i128> {
+    None
+}
+
+#[allow(async_fn_in_trait)]
+pub trait App {
+    async fn serve(port: u128);
+}

@@ -12,6 +12,11 @@ mod api_2772f09;
 #[rustfmt::skip]
 mod api_634c5499;
 
+#[cfg(not(test))]
+#[path = "../ffaa1096/api.rs"]
+#[rustfmt::skip]
+mod api_ffaa1096;
+
 /// The binaries and tests of the frozen crates. As Cargo targets, their names would collide with
 /// those of the current copies.
 #[cfg(test)]

@@ -10,10 +10,15 @@ use std::path::PathBuf;
 pub fn path_or_skip(variable: &str) -> Option<PathBuf> {
     let path = std::env::var_os(variable).map(PathBuf::from);
     if path.is_none() {
-        // Unlike `eprintln!`, this is not captured by the test harness.
-        let _ = writeln!(std::io::stderr(), "skipped: {variable} is not set");
+        report_skip(&format!("{variable} is not set"));
     }
     path
+}
+
+/// Reports that a test, or a part of it, did not run.
+pub fn report_skip(reason: &str) {
+    // Unlike `eprintln!`, this is not captured by the test harness.
+    let _ = writeln!(std::io::stderr(), "skipped: {reason}");
 }
 
 /// The first piece of Rust's debug notation in a text, if there is any.

@@ -2,4 +2,5 @@
 
 mod fs;
 mod net;
+mod released;
 mod runtime;
