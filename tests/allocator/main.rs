@@ -3,6 +3,8 @@
 //! It starts no subprocess and reads no file, so it also runs under an emulator for another target:
 //! `cargo test --release --test allocator -- --ignored`.
 
+#![cfg(not(windows))]
+
 use rehearsal::protocols::catalog::CATALOG;
 use rehearsal::scenarios::{Request, library, load};
 use rehearsal::sim::plan::RunOptions;

@@ -1,6 +1,6 @@
 //! Checks that a protocol's alias works wherever its name does.
 
-use crate::support::TestDir;
+use crate::cli::support::TestDir;
 
 #[test]
 fn an_alias_gives_the_same_run_as_the_name() {

@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use crate::replay::{CRASH, comparison_page};
-use crate::support::TestDir;
+use crate::cli::replay::{CRASH, comparison_page};
+use crate::cli::support::TestDir;
 
 fn chromium() -> Option<PathBuf> {
     let path = std::env::var_os("PATH")?;

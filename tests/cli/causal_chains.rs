@@ -1,6 +1,6 @@
 //! The causal chain of a violation in the terminal, in the report and after shrinking.
 
-use crate::support::{TestDir, after_label};
+use crate::cli::support::{TestDir, after_label};
 
 /// A partitioned leader keeps serving reads while its successor accepts writes.
 const STALE_READ: &str = r#"

@@ -2,7 +2,7 @@
 
 use rehearsal::formats::checker::MODELS;
 
-use crate::support::{CommandOutput, TestDir};
+use crate::cli::support::{CommandOutput, TestDir};
 
 /// Builds a serial `history.txt` from `function | argument | result` operations, separated by `;`.
 /// The result defaults to the argument, and `?` is a timeout. Each operation has its own process.

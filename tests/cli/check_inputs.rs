@@ -1,7 +1,7 @@
 //! `check` reads histories as other tools write them.
 
-use crate::check_evidence::{check, table};
-use crate::support::TestDir;
+use crate::cli::check_evidence::{check, table};
+use crate::cli::support::TestDir;
 
 const STALE: &str = "write|7; write|8; read|nil|7";
 

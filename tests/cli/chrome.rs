@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use crate::support::TestDir;
+use crate::cli::support::TestDir;
 
 const SCENARIO: &str = r#"
 protocol = "ping"

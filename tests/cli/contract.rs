@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::support::TestDir;
+use crate::cli::support::TestDir;
 
 const FIELDS: &[&str] = &[
     "scenario",

@@ -1,7 +1,7 @@
 //! Checks that a binary with a custom catalog gets every subcommand. It uses `examples/panics.rs`,
 //! whose server panics on its third message.
 
-use crate::support::{CommandOutput, TestDir, after_label, example, words};
+use crate::cli::support::{CommandOutput, TestDir, after_label, example, words};
 
 fn run(dir: &TestDir, args: &[&str]) -> CommandOutput {
     CommandOutput::of(&dir.program(&example("panics"), args).output().expect("the example starts"))

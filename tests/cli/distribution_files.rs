@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::support::TestDir;
+use crate::cli::support::TestDir;
 
 #[test]
 fn a_file_gives_the_same_run_as_its_samples() {

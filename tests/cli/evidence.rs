@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::support::{TestDir, repository};
+use crate::cli::support::{TestDir, repository};
 
 fn case(name: &str) -> String {
     repository().join(format!("tests/cases/evidence/{name}.toml")).display().to_string()

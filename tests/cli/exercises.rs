@@ -13,8 +13,8 @@ use rehearsal::sim::record::RunVerdict;
 use rehearsal_experiments::grade::grade;
 use serde_json::{Map, Value, json};
 
-use crate::grade::{solution, tasks};
-use crate::support::{TestDir, repository};
+use crate::cli::grade::{solution, tasks};
+use crate::cli::support::{TestDir, repository};
 
 fn exercises() -> Vec<Exercise> {
     let catalog = [CATALOG, &[rehearsal::nodes::ENTRY]].concat();

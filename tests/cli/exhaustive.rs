@@ -1,6 +1,6 @@
 //! `rehearsal explore --strategy exhaustive`.
 
-use crate::support::TestDir;
+use crate::cli::support::TestDir;
 
 const PAXOS: &str = "explore paxos/exhaustive --strategy exhaustive";
 
@@ -82,7 +82,7 @@ fn exit_codes_distinguish_exhausted_incomplete_and_invalid() {
         assert!(output.out.contains(text) || output.err.contains(text), "{output:?}");
     }
     dir.run_line("explore paxos/exhaustive --max-depth 5").exits(2);
-    dir.write("ping.toml", crate::support::PING);
+    dir.write("ping.toml", crate::cli::support::PING);
     let refused = dir.run_line("explore ping.toml --strategy exhaustive").exits(2).err;
     assert!(refused.contains("Entry::explorable") && refused.contains("paxos"), "{refused}");
 }

@@ -1,7 +1,7 @@
 //! Tests each exit code. `interrupts.rs` covers 130, and `src/cli/mod.rs` covers 101 (an internal
 //! error).
 
-use crate::support::TestDir;
+use crate::cli::support::TestDir;
 
 #[test]
 fn a_pass_exits_with_0() {

@@ -3,7 +3,7 @@
 use rehearsal::protocols::catalog::CATALOG;
 use rehearsal::scenarios::{Request, load};
 
-use crate::support::TestDir;
+use crate::cli::support::TestDir;
 
 #[test]
 fn a_counterexample_reproduces_and_shrinks() {

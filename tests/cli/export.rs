@@ -2,7 +2,7 @@
 
 use std::io::Write as _;
 
-use crate::support::{TestDir, after_label};
+use crate::cli::support::{TestDir, after_label};
 
 const MATRIX: &str = "ping.toml --matrix workload.rate=50/s..150/s:50/s --seeds 0..3";
 

@@ -1,7 +1,7 @@
 //! Tests the output for a violation: the property, its source, the time and nodes, the causal
 //! chain, and the command that reproduces it.
 
-use crate::support::{TestDir, after_label, words};
+use crate::cli::support::{TestDir, after_label, words};
 
 fn digest(text: &str) -> &str {
     let line = text.lines().find(|line| line.contains(" · digest ")).expect("a digest");
@@ -66,7 +66,7 @@ fn the_reproduce_line_works_in_a_shell() {
     let binary = std::path::Path::new(env!("CARGO_BIN_EXE_rehearsal")).parent().unwrap();
     let script = format!("PATH='{}' {line}", binary.display());
     let mut shell = dir.program(std::path::Path::new("/bin/sh"), &["-c", &script]);
-    let again = crate::support::CommandOutput::of(&shell.output().unwrap()).exits(1);
+    let again = crate::cli::support::CommandOutput::of(&shell.output().unwrap()).exits(1);
     assert_eq!(digest(&again.out), digest(&output.out));
 }
 

@@ -1,6 +1,6 @@
 //! Extreme values, options without effect, and experiments that measure nothing.
 
-use crate::support::TestDir;
+use crate::cli::support::TestDir;
 
 const SEARCH: &str = "search s.toml --vary cluster.servers=1..2 --until 'error_rate < 0.5'";
 const COMPARE: &str = "compare s.toml --set-b network.loss=0.1";

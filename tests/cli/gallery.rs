@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::support::{CommandOutput, TestDir};
+use crate::cli::support::{CommandOutput, TestDir};
 
 /// Two demos that run in milliseconds. The titles contain HTML, to test escaping.
 const SMALL: &str = "\
@@ -208,7 +208,7 @@ fn an_interrupt_leaves_an_index_of_the_finished_pages() {
     }
     // A page is recorded as finished shortly after its file appears.
     sleep(Duration::from_millis(300));
-    crate::support::interrupt(&child);
+    crate::cli::support::interrupt(&child);
     let output = CommandOutput::of(&child.wait_with_output().unwrap()).exits(130);
     let expected = "interrupted; 2 of 3 pages are finished: pages/index.html\n";
     assert!(output.err.ends_with(expected), "{}", output.err);

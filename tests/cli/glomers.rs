@@ -11,7 +11,7 @@ use rayon::prelude::*;
 use rehearsal::scenarios::library::CHALLENGES;
 use serde_json::Value;
 
-use crate::support::{TestDir, repository};
+use crate::cli::support::{TestDir, repository};
 
 /// Each row has a challenge, a right solution, a wrong one, and text in the wrong one's violation.
 /// A solution is named `SOLUTION` or `SOLUTION.BUG`.

@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::Value;
 
-use crate::support::{TestDir, after_label, repository};
+use crate::cli::support::{TestDir, after_label, repository};
 
 fn source(path: &str) -> String {
     fs::read_to_string(repository().join(path)).unwrap()

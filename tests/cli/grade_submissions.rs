@@ -4,8 +4,8 @@ use std::fs;
 
 use serde_json::{Value, json};
 
-use crate::grade::solution;
-use crate::support::TestDir;
+use crate::cli::grade::solution;
+use crate::cli::support::TestDir;
 
 /// Each student's id, the status of the submission, and the score.
 fn summary(report: &Value) -> Value {

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::support::TestDir;
+use crate::cli::support::TestDir;
 
 /// A scenario without restarts, so it never reaches a bug in the brokers' recovery code.
 const QUIET: &str = "\

@@ -1,7 +1,7 @@
 //! Input files: UTF-16 encoding, size limits, relative paths in a gallery, and stray separators in
 //! a script.
 
-use crate::support::{PING, TestDir};
+use crate::cli::support::{PING, TestDir};
 
 const GALLERY: &str = "title = 't'\nabout = 'a'\ntopic = [{ name = 'T', about = 'a' }]\n\
     [[demo]]\nid = 'A1'\ntitle = 't'\ntopic = 'T'\nteaches = 'a'\npublished = 'a'\n\

@@ -5,7 +5,7 @@ use std::process::Stdio;
 use std::thread::sleep;
 use std::time::Duration;
 
-use crate::support::{TestDir, interrupt};
+use crate::cli::support::{TestDir, interrupt};
 
 /// A long scenario that prints a warning when it is loaded. Tests wait for the warning before they
 /// interrupt it.

@@ -1,7 +1,7 @@
 //! Checks that `run --twice` and a sweep's repeated seeds detect the nondeterminism in
 //! `examples/leaks/`, report the first differing event, and raise no false alarms.
 
-use crate::support::{CommandOutput, TestDir, after_label, example, words};
+use crate::cli::support::{CommandOutput, TestDir, after_label, example, words};
 
 const FILE: &str = "\
 title = \"Leaks\"

@@ -3,7 +3,7 @@
 use rehearsal::scenarios::library::CHALLENGES;
 use serde_json::Value;
 
-use crate::support::{CommandOutput, TestDir, after_label, example};
+use crate::cli::support::{CommandOutput, TestDir, after_label, example};
 
 const TOTAL: &str = "--rate 1000 --concurrency 2n --availability total --consistency-models";
 

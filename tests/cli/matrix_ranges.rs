@@ -1,6 +1,6 @@
 //! Errors in the ranges of `--matrix`.
 
-use crate::support::TestDir;
+use crate::cli::support::TestDir;
 
 #[test]
 fn a_wrong_range_gets_one_error() {

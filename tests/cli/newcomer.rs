@@ -4,7 +4,7 @@ use rehearsal::protocols::catalog::CATALOG;
 use rehearsal::scenarios::gallery::{BUILT_IN, Gallery};
 use rehearsal::scenarios::{Request, exercise, library, load_all, load_text};
 
-use crate::support::{PING, TestDir};
+use crate::cli::support::{PING, TestDir};
 
 #[test]
 fn the_help_groups_the_subcommands_with_the_everyday_ones_first() {

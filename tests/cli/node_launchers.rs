@@ -1,6 +1,6 @@
 //! `--bin`, with Python and JavaScript programs.
 
-use crate::support::{CommandOutput, TestDir, after_label, repository, words};
+use crate::cli::support::{CommandOutput, TestDir, after_label, repository, words};
 
 /// One request at a time, with a round trip of 2 ms.
 const IDS: &str = r#"

@@ -13,7 +13,7 @@ use rehearsal::scenarios::{Request, load};
 use rehearsal::sim::plan::{Plan, RunOptions};
 use rehearsal::sim::record::RunVerdict;
 
-use crate::support::{CommandOutput, TestDir, example, repository, words};
+use crate::cli::support::{CommandOutput, TestDir, example, repository, words};
 
 /// Variants that avoid replication or serve no requests. Like each `fixed-N`, they must fail every
 /// workload unless [`EXCEPTIONS`] lists them.

@@ -6,7 +6,7 @@ use rehearsal::scenarios::{Request, load};
 use rehearsal::sim::plan::RunOptions;
 use serde_json::Value;
 
-use crate::support::{CommandOutput, TestDir, after_label, example, words};
+use crate::cli::support::{CommandOutput, TestDir, after_label, example, words};
 
 const SHORT_LIMIT: &str = "--set maelstrom.step_limit=500ms";
 

@@ -3,7 +3,7 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 
-use crate::support::{CommandOutput, TestDir, words};
+use crate::cli::support::{CommandOutput, TestDir, words};
 
 /// Runs a command with `BROWSER` set. Returns its output and the arguments that `./my browser` or its
 /// copy `./browser` received.

@@ -9,7 +9,7 @@ use std::os::unix::fs::{FileTypeExt as _, symlink};
 use std::process::Command;
 use std::thread;
 
-use crate::support::TestDir;
+use crate::cli::support::TestDir;
 
 const HISTORY: &str = "\
 {:process 0, :type :invoke, :f :write, :value 1}

@@ -3,7 +3,7 @@
 use std::fs;
 use std::os::unix::fs::symlink;
 
-use crate::support::{PING, TestDir};
+use crate::cli::support::{PING, TestDir};
 
 const HISTORY: &str = "{:process 0, :type :invoke, :f :write, :value 1}\n\
                        {:process 0, :type :ok, :f :write, :value 1}\n";

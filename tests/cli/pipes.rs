@@ -3,7 +3,7 @@
 use std::io::{BufRead as _, BufReader};
 use std::process::Stdio;
 
-use crate::support::{CommandOutput, TestDir};
+use crate::cli::support::{CommandOutput, TestDir};
 
 #[test]
 fn a_closed_stdout_is_not_an_error() {

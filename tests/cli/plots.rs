@@ -1,6 +1,6 @@
 //! The values and captions of plots, and the summaries around them.
 
-use crate::support::{TestDir, after_label};
+use crate::cli::support::{TestDir, after_label};
 
 /// Adds `job.toml`, which reads 200 records per second for three seconds.
 pub(crate) fn with_job() -> TestDir {

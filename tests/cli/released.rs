@@ -9,7 +9,7 @@ use rehearsal::sim::record::RowKind::{Deliver, Note, SelfMessage, Send, View};
 use rehearsal::sim::record::{Detail, Record};
 use serde_json::{Value, json};
 
-use crate::support::{TestDir, repository};
+use crate::cli::support::{TestDir, repository};
 
 const LEADER_CRASH: &str = "results/raft-leader-crash/1-30d76296";
 const FIGURE_8: &str = "results/raft-figure-8/1-8a988099";

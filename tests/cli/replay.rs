@@ -4,7 +4,7 @@ use std::io::Write as _;
 use std::path::PathBuf;
 use std::process::Stdio;
 
-use crate::support::{CommandOutput, TestDir, after_label};
+use crate::cli::support::{CommandOutput, TestDir, after_label};
 
 /// A run with lost messages and a crash.
 pub(crate) const CRASH: &str = "\
@@ -173,7 +173,7 @@ fn the_page_gets_the_layer_of_each_fault_and_the_sides_of_a_partition() {
     let tables = tables.collect::<Vec<_>>().join(", ");
     dir.write("a.toml", format!("protocol = 'raft'\nduration = '1s'\nfault = [{tables}]"));
     let text = dir.run_line("run a.toml").out;
-    let page = dir.read(crate::support::after_label("report", &text));
+    let page = dir.read(crate::cli::support::after_label("report", &text));
     let facts = page.split("class=\"run-facts\">").nth(1).unwrap().split('<').next().unwrap();
     let facts: serde_json::Value = serde_json::from_str(facts).unwrap();
     for (index, (fault, layer)) in faults.into_iter().enumerate() {

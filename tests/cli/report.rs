@@ -3,7 +3,7 @@
 
 use std::fs;
 
-use crate::support::{CommandOutput, TestDir};
+use crate::cli::support::{CommandOutput, TestDir};
 
 /// The folders of runs below `results`, as `<topic>-<name>/<seed>-<digest8>`.
 fn runs(dir: &TestDir) -> Vec<String> {

@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Stdio;
 
-use crate::support::{CommandOutput, TestDir, after_label};
+use crate::cli::support::{CommandOutput, TestDir, after_label};
 
 /// Returns the only run folder below `results`, as `<topic>-<name>/<seed>-<digest8>`.
 fn only_folder(dir: &TestDir) -> String {

@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use crate::support::{PING, TestDir};
+use crate::cli::support::{PING, TestDir};
 
 /// A scenario in which each call takes exactly twice the network latency.
 const ROUND_TRIP: &str = "\
@@ -21,7 +21,12 @@ latency = \"1ms\"
 rate = \"100/s\"
 ";
 
-fn search(dir: &TestDir, vary: &str, until: &str, more: &[&str]) -> crate::support::CommandOutput {
+fn search(
+    dir: &TestDir,
+    vary: &str,
+    until: &str,
+    more: &[&str],
+) -> crate::cli::support::CommandOutput {
     let mut args = vec!["search", "way.toml", "--vary", vary, "--until", until, "--seeds", "0..5"];
     args.extend(more);
     dir.run(&args)

@@ -2,7 +2,7 @@
 
 use std::io::Read;
 
-use crate::support::TestDir;
+use crate::cli::support::TestDir;
 
 const SECRET: &str = "hunter2";
 

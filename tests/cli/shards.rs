@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::support::{CommandOutput, TestDir};
+use crate::cli::support::{CommandOutput, TestDir};
 
 const SWEEP: &str = "sweep ping.toml --seeds 3..12 --set duration=200ms --jobs 1";
 

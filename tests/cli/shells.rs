@@ -1,6 +1,6 @@
 //! Tests the shell completions and manual pages that `completions` and `man` generate.
 
-use crate::support::TestDir;
+use crate::cli::support::TestDir;
 
 /// Every subcommand, as the help lists them.
 fn subcommands(dir: &TestDir) -> Vec<String> {
@@ -49,7 +49,7 @@ fn completions_and_manual_use_the_name_the_program_is_called_by() {
     std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_rehearsal"), &own).unwrap();
     let stdout = |args: &[&str]| {
         let output = dir.program(&own, args).output().unwrap();
-        crate::support::CommandOutput::of(&output).exits(0).out
+        crate::cli::support::CommandOutput::of(&output).exits(0).out
     };
     let completions = stdout(&["completions", "bash"]);
     assert!(completions.lines().any(|line| line.ends_with(" my-cluster")), "{completions}");

@@ -2,7 +2,7 @@
 
 use rehearsal::scenarios::library;
 
-use crate::support::{TestDir, after_label};
+use crate::cli::support::{TestDir, after_label};
 
 const FIGURE_8: &str = "raft/figure-8 --bug older-term-counted";
 

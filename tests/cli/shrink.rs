@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::support::{TestDir, after_label, words};
+use crate::cli::support::{TestDir, after_label, words};
 
 /// Arguments for a swarm run that detects a planted bug. Shrinking it takes about half a second.
 const FAILING_RUN: [&str; 5] = ["raft/swarm", "--seed", "2", "--bug", "vote-not-persisted"];
@@ -174,7 +174,7 @@ fn an_interrupt_saves_the_smallest_scenario_so_far() {
             .spawn()
             .expect("the program starts");
         sleep(Duration::from_millis(500 * wait));
-        crate::support::interrupt(&child);
+        crate::cli::support::interrupt(&child);
         let mut output = String::new();
         child.stderr.take().expect("piped").read_to_string(&mut output).expect("text");
         assert_eq!(child.wait().expect("the program exits").code(), Some(130), "{output}");

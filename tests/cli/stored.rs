@@ -2,7 +2,7 @@
 
 use std::fs::{self, File};
 
-use crate::support::TestDir;
+use crate::cli::support::TestDir;
 
 #[test]
 fn resaved_summaries_are_read() {

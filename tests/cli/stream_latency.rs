@@ -1,6 +1,6 @@
 //! The end-to-end latency metrics of stream jobs.
 
-use crate::plots::{column, with_job};
+use crate::cli::plots::{column, with_job};
 
 #[test]
 fn latency_follows_the_checkpoint_interval_in_every_command() {

@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use crate::support::{CommandOutput, TestDir, repository};
+use crate::cli::support::{CommandOutput, TestDir, repository};
 
 #[test]
 fn a_sweep_prints_the_same_with_any_number_of_threads() {

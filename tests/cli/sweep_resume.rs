@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use crate::support::TestDir;
+use crate::cli::support::TestDir;
 
 /// A single-threaded sweep that lasts long enough to be interrupted on any machine.
 const SWEEP: [&str; 6] = ["sweep", "raft.toml", "--seeds", "0..900", "--jobs", "1"];
@@ -199,7 +199,7 @@ fn concurrent_sweeps_cannot_share_a_journal() {
 fn an_interrupted_sweep_keeps_its_seeds_and_prints_the_resume_command() {
     let dir = TestDir::new();
     let child = spawn_until_rows(&dir, &SWEEP, 20);
-    crate::support::interrupt(&child);
+    crate::cli::support::interrupt(&child);
     let output = child.wait_with_output().unwrap();
     assert_eq!(output.status.code(), Some(130));
     assert!(output.stdout.is_empty());

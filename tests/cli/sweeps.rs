@@ -3,7 +3,7 @@
 use quick_xml::events::Event;
 use serde_json::{Value, json};
 
-use crate::support::{TestDir, repository};
+use crate::cli::support::{TestDir, repository};
 
 /// A scenario whose planted bug fails only a few seeds. The first one in `SEEDS` is
 /// `FIRST_FAILING_SEED`.

@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use crate::support::{TestDir, repository};
+use crate::cli::support::{TestDir, repository};
 
 const LIMITS: &str = include_str!("../products/three-tier/limits.txt");
 const MEASUREMENTS: &str = include_str!("../products/three-tier/measurements.csv");

@@ -1,6 +1,6 @@
 //! Tests the four output formats, the filters and the errors of `trace`.
 
-use crate::support::{TestDir, after_label};
+use crate::cli::support::{TestDir, after_label};
 
 #[test]
 fn a_run_is_shown_step_by_step() {

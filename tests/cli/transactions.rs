@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::support::{CommandOutput, TestDir};
+use crate::cli::support::{CommandOutput, TestDir};
 
 fn event(kind: &str, process: usize, micros: &str) -> String {
     format!("{{:type :{kind}, :process {process}, :f :txn, :value [{micros}]}}\n")

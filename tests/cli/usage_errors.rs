@@ -3,7 +3,7 @@
 
 use std::fs;
 
-use crate::support::{CommandOutput, TestDir, repository};
+use crate::cli::support::{CommandOutput, TestDir, repository};
 
 /// Asserts that a command fails with exit code 2, an error message that contains `what`, and a
 /// hint.
@@ -170,7 +170,7 @@ fn new_does_not_overwrite_files() {
     refused(&dir, &["new", "ping", "--out", "ping.toml/x"], "cannot write ping.toml/x");
     refused(&dir, &["new", "pong"], "unknown protocol `pong`\nhelp: the protocols are ");
     assert_eq!(dir.tree("."), before);
-    assert_eq!(dir.read("ping.toml"), crate::support::PING);
+    assert_eq!(dir.read("ping.toml"), crate::cli::support::PING);
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::Value;
 
-use crate::support::{CommandOutput, TestDir};
+use crate::cli::support::{CommandOutput, TestDir};
 
 /// A round trip of two exponential delays, with a mean of 4 ms.
 const SCENARIO: &str = "\

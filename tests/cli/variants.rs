@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 
-use crate::support::{TestDir, after_label, words};
+use crate::cli::support::{TestDir, after_label, words};
 
 /// A matrix of six points. The three with the planted bug fail.
 const GRID: &str = "\

@@ -11,7 +11,7 @@ use rehearsal::sim::plan::RunOptions;
 use rehearsal::sim::simulation::Digest;
 use serde_json::{Value, json};
 
-use crate::support::TestDir;
+use crate::cli::support::TestDir;
 
 const OURS: &str = env!("CARGO_PKG_VERSION");
 const OLD: &str = "0.0.9";

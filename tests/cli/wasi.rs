@@ -5,7 +5,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use crate::support::{CommandOutput, TestDir, repository, words};
+use crate::cli::support::{CommandOutput, TestDir, repository, words};
 
 const ECHO: &str = r#"
 protocol = "maelstrom"

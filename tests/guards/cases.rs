@@ -3,7 +3,7 @@
 
 use rehearsal::sim::record::RunVerdict::{self, Fail, Inconclusive, Pass};
 
-use crate::support::{load, load_text, load_warnings, run};
+use crate::guards::support::{load, load_text, load_warnings, run};
 
 macro_rules! case {
     ($name:literal) => {

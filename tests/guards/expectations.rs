@@ -6,7 +6,7 @@ use rehearsal::scenarios;
 use rehearsal::sim::catalog::Entry;
 use rehearsal::sim::record::Measured;
 
-use crate::support::{load, run};
+use crate::guards::support::{load, run};
 
 const OUTAGE: &str = "fault=[{at=\"3s\",crash=\"servers\"}]";
 const SHORT_OUTAGE: &str = "fault=[{at=\"3s\",crash=\"majority\",restart_after=\"3s\"}]";

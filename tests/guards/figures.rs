@@ -4,8 +4,8 @@
 use rehearsal::protocols::catalog::CATALOG;
 use rehearsal::sim::catalog::Entry;
 
-use crate::support;
-use crate::witness::{Case, EXCEPTION, WitnessFile};
+use crate::guards::support;
+use crate::guards::witness::{Case, EXCEPTION, WitnessFile};
 
 const FILE: &str = "figures";
 const RISES: &str = "rises";

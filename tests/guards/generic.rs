@@ -12,8 +12,8 @@ use rehearsal::sim::catalog::{ENGINE_METRICS, Entry};
 use rehearsal::sim::plan::{OnMiss, RunOptions};
 use rehearsal::sim::record::RunVerdict;
 
-use crate::support::{MeasuredResult, load_text, load_warnings, run_warnings, starter};
-use crate::witness::{EXCEPTION, WitnessFile};
+use crate::guards::support::{MeasuredResult, load_text, load_warnings, run_warnings, starter};
+use crate::guards::witness::{EXCEPTION, WitnessFile};
 
 /// Top-level scenario keys that need no probe: they do not configure the simulation, or other tests
 /// cover them.

@@ -10,8 +10,8 @@ use rehearsal::protocols::catalog::CATALOG;
 use rehearsal::scenarios::{Loaded, Request, library, load_all, load_all_text};
 use rehearsal::sim::record::{RunVerdict, ViolationKind};
 
-use crate::support::{self, MeasuredResult};
-use crate::witness::{Case, EXCEPTION, WitnessFile};
+use crate::guards::support::{self, MeasuredResult};
+use crate::guards::witness::{Case, EXCEPTION, WitnessFile};
 
 const FILE: &str = "settings";
 const CHANGES: &str = "changes";

@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use rayon::prelude::*;
 use rehearsal::scenarios::{Loaded, Report};
 
-use crate::support;
+use crate::guards::support;
 
 /// The `KIND` of a line that explains why its subject has no witness.
 pub(crate) const EXCEPTION: &str = "exception";

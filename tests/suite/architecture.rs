@@ -7,7 +7,7 @@ use std::path::Path;
 use rehearsal::protocols::catalog::CATALOG;
 use rehearsal::sim::catalog::Entry;
 
-use crate::support::{files, golden, root};
+use crate::suite::support::{files, golden, root};
 
 fn text(path: &Path) -> String {
     fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))

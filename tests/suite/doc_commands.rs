@@ -1,7 +1,7 @@
 //! Runs the commands in the `sh` blocks of the documentation.
 
-use crate::markdown::{documents, fences};
-use crate::support::{program, root};
+use crate::suite::markdown::{documents, fences};
+use crate::suite::support::{program, root};
 
 /// Creates a temporary folder with symlinks to the repository's scenarios, examples and scripts.
 fn playground() -> tempfile::TempDir {

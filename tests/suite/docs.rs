@@ -4,8 +4,8 @@ use std::path::Path;
 
 use rehearsal::protocols::catalog::CATALOG;
 
-use crate::markdown::{documents, fences};
-use crate::support::{files, root};
+use crate::suite::markdown::{documents, fences};
+use crate::suite::support::{files, root};
 
 #[test]
 fn code_blocks_match_their_source_files() {

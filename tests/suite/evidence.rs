@@ -5,7 +5,7 @@ use rehearsal::protocols::catalog::CATALOG;
 use rehearsal::sim::catalog::Entry;
 use rehearsal::sim::record::{CheckStatus, RunSummary, RunVerdict};
 
-use crate::support::{from_text, run};
+use crate::suite::support::{from_text, run};
 
 const OF_OPERATIONS: [&str; 10] = [
     "linearizable = true",

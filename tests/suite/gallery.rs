@@ -10,7 +10,7 @@ use rehearsal::scenarios::library;
 use rehearsal::sim::plan::RunOptions;
 use rehearsal::sim::record::RunVerdict;
 
-use crate::support::{bundled_with_bugs, plan_of, scenario_args};
+use crate::suite::support::{bundled_with_bugs, plan_of, scenario_args};
 
 fn gallery() -> Gallery {
     Gallery::read(BUILT_IN).unwrap_or_else(|why| panic!("{why}"))

@@ -3,7 +3,7 @@
 use rehearsal::protocols::catalog::CATALOG;
 use rehearsal::scenarios::{Request, load_all};
 
-use crate::support::{bundled, run};
+use crate::suite::support::{bundled, run};
 
 fn metrics<const N: usize>(scenario: &str, settings: &[&str], names: [&str; N]) -> [i64; N] {
     let settings: Vec<_> = settings.iter().map(|setting| (*setting).to_owned()).collect();

@@ -10,7 +10,7 @@ use rehearsal::sim::plan::RunOptions;
 use rehearsal::sim::record::RunVerdict;
 use serde_json::Value;
 
-use crate::support::{plan_of, root};
+use crate::suite::support::{plan_of, root};
 
 /// The planted bugs that `rehearsal hunt` does not detect.
 const NOT_FOUND: [&str; 3] = ["old-acceptance-counted", "timeout-drawn-once", "vote-keeps-timer"];

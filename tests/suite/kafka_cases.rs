@@ -4,7 +4,7 @@ use rehearsal::protocols::catalog::CATALOG;
 use rehearsal::scenarios::{Request, Variants, load_all};
 use rehearsal::sim::record::{CheckStatus, RunSummary, RunVerdict};
 
-use crate::support::{root, run};
+use crate::suite::support::{root, run};
 
 const SECOND: i64 = 1_000_000_000;
 
@@ -315,7 +315,7 @@ fn a_setting_that_matters_somewhere_causes_no_warning() {
         let loaded = &load(swarm, &[], &[]).points[0];
         for seed in 0..30 {
             let text = loaded.swarm_scenario(seed).unwrap().unwrap().text;
-            let remarks = crate::support::from_text(swarm, &text).remarks.to_string();
+            let remarks = crate::suite::support::from_text(swarm, &text).remarks.to_string();
             assert!(!remarks.contains("no effect") && !remarks.contains("Kafka"), "{remarks}");
         }
     }

@@ -2,7 +2,7 @@
 
 use rehearsal::sim::record::{CheckStatus, RunSummary};
 
-use crate::support::{bundled, run};
+use crate::suite::support::{bundled, run};
 
 fn head(scenario: &str, settings: &[&str]) -> RunSummary {
     let settings = Vec::from_iter(settings.iter().map(ToString::to_string));

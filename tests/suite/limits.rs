@@ -3,7 +3,7 @@
 use rehearsal::protocols::catalog::CATALOG;
 use rehearsal::scenarios::{Loaded, Report, Request, load_text};
 
-use crate::support;
+use crate::suite::support;
 
 fn load(protocol: &str, settings: &str) -> Result<Loaded, Report> {
     let text = format!("protocol = '{protocol}'\nduration = '20s'\n{settings}\n");

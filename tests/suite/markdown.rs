@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use crate::support::{files, root};
+use crate::suite::support::{files, root};
 
 /// Returns the path and text of the README and of every page in `docs/`, sorted by path.
 pub(crate) fn documents() -> Vec<(PathBuf, String)> {

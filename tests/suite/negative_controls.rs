@@ -7,7 +7,7 @@ use rehearsal::sim::catalog::ENGINE_METRICS;
 use rehearsal::sim::plan::Expect;
 use rehearsal::sim::record::RunVerdict;
 
-use crate::support::{bundled, run_expecting};
+use crate::suite::support::{bundled, run_expecting};
 
 /// Metrics that count injected faults.
 const FAULT_COUNTERS: &[&str] = &[

@@ -6,8 +6,8 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::markdown::fences;
-use crate::support::root;
+use crate::suite::markdown::fences;
+use crate::suite::support::root;
 
 /// Creates a temporary folder outside this workspace, with a symlink `rehearsal` to the repository.
 fn playground() -> tempfile::TempDir {

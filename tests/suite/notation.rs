@@ -10,7 +10,7 @@ use rehearsal::sim::time::Span;
 use rehearsal_reports::trace::sentence;
 use rehearsal_test_support::debug_notation;
 
-use crate::support::{bundled, plan_of};
+use crate::suite::support::{bundled, plan_of};
 
 /// A short traced run of each protocol's swarm, or else of its first scenario.
 fn runs() -> Vec<Record> {

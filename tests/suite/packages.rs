@@ -7,7 +7,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::support::root;
+use crate::suite::support::root;
 
 fn cargo(arguments: &str) -> String {
     let mut command = Command::new(env!("CARGO"));

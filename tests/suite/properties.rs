@@ -8,7 +8,7 @@
 //! bug:
 //!
 //! ```text
-//! REHEARSAL_BUG=ack-before-sync PROPTEST_CASES=10000 cargo test --release --test suite properties::random_faults
+//! REHEARSAL_BUG=ack-before-sync PROPTEST_CASES=10000 cargo test --release --test main properties::random_faults
 //! ```
 
 use std::cell::{Cell, RefCell};
@@ -18,8 +18,8 @@ use proptest::test_runner::{Config, RngAlgorithm, TestCaseError, TestError, Test
 use rehearsal::sim::plan::RunOptions;
 use rehearsal::sim::record::{Record, RunVerdict, ViolationKind};
 
-use crate::raft_generator::{Ending, RaftScenario, any_scenario};
-use crate::support::{files, from_text, plan_of, untraced};
+use crate::suite::raft_generator::{Ending, RaftScenario, any_scenario};
+use crate::suite::support::{files, from_text, plan_of, untraced};
 
 /// Checks `property` on many random scenarios. On a failure, panics with the `text` of the smallest
 /// failing one.

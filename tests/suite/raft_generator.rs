@@ -11,7 +11,7 @@ use proptest::prelude::*;
 use rehearsal::scenarios::schedule::{Generator, Kind, Rng, Schedule, Space};
 use rehearsal::scenarios::sizes::Sizes;
 
-use crate::support::from_text;
+use crate::suite::support::from_text;
 
 /// Generated faults are over by this time, in milliseconds.
 const FAULTS_END: u64 = 4_000;

@@ -11,9 +11,9 @@ use rehearsal::scenarios::{Request, load_all};
 use rehearsal::sim::record::RunVerdict;
 use rehearsal_experiments::evidence::is_unexercised;
 
-use crate::determinism::reruns;
-use crate::negative_controls;
-use crate::support::{bundled, golden, map_scenarios, run, run_expecting, scenario_args};
+use crate::suite::determinism::reruns;
+use crate::suite::negative_controls;
+use crate::suite::support::{bundled, golden, map_scenarios, run, run_expecting, scenario_args};
 
 const GOLDEN_HEADER: &str = "\
 # The digest of every bundled scenario under a few seeds; of one with a matrix those of its first and

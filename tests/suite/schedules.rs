@@ -3,7 +3,7 @@
 use rehearsal::scenarios::schedule::{Generator, Kind, Rng, Schedule, Space};
 use rehearsal::sim::record::Record;
 
-use crate::support::{bundled, from_text, run};
+use crate::suite::support::{bundled, from_text, run};
 
 const FAMILIES: &str = "loss latency partition one-way crash crash-of-many pause burst duplicate corrupt \
     bandwidth clog swizzle bridge ring slow clock-drift clock-jump disk-slow disk-stall write-error \

@@ -150,7 +150,8 @@ const VOTE_NOT_PERSISTED: u64 = 2;
 #[test]
 fn listed_roles_get_node_faults() {
     let generated = |roles: &str| -> String {
-        let loaded = &crate::support::bundled("paxos/swarm", &[format!("swarm.roles={roles}")])[0];
+        let loaded =
+            &crate::suite::support::bundled("paxos/swarm", &[format!("swarm.roles={roles}")])[0];
         (0..20).map(|seed| loaded.swarm_scenario(seed).unwrap().unwrap().text).collect()
     };
     let (with, without) = (generated("learners"), generated("acceptors"));

@@ -7,7 +7,7 @@ use rehearsal::sim::record::{Record, Row, RowKind};
 use rehearsal_reports::trace::{Format, Selection, export};
 use serde_json::Value;
 
-use crate::support::{bundled, plan_of, root};
+use crate::suite::support::{bundled, plan_of, root};
 
 /// Returns traced runs with crashes, pauses, partitions, message loss and duplication. Each comes
 /// with the time window to examine in detail.

@@ -8,7 +8,7 @@ use rehearsal::scenarios::{Loaded, Request, load};
 use rehearsal::sim::plan::{Plan, PlannedNode, RunOptions};
 use rehearsal::sim::record::{Record, RunVerdict};
 
-use crate::support::from_text;
+use crate::suite::support::from_text;
 
 fn loaded(source: &str, set: &[&str], bug: &[&str]) -> Loaded {
     let own = |list: &[&str]| list.iter().map(|one| (*one).to_owned()).collect::<Vec<String>>();

@@ -5,7 +5,7 @@ use proptest::test_runner::TestRunner;
 use rehearsal_experiments::authoring::*;
 use rehearsal_experiments::prop::FirstRoleScenarios;
 
-use crate::poll::POLL;
+use crate::authoring::poll::POLL;
 
 fn scenarios() -> Scenarios {
     Scenarios::new(POLL[0]).regressions(None)

@@ -3,7 +3,7 @@
 use rehearsal_experiments::authoring::*;
 use rehearsal_experiments::sim::record::RunSummary;
 
-use crate::poll::POLL;
+use crate::authoring::poll::POLL;
 
 fn scenario(settings: &str, faults: &[&str]) -> Result<Loaded, String> {
     let faults: Vec<_> = faults.iter().map(|fault| format!("{{ {fault} }}")).collect();

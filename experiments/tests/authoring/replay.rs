@@ -5,7 +5,7 @@ use std::panic::{UnwindSafe, catch_unwind};
 use rehearsal_experiments::{check_file, replay_file, replay_point};
 use tempfile::TempDir;
 
-use crate::scripts::{BOOTS, CATALOG};
+use crate::authoring::scripts::{BOOTS, CATALOG};
 
 const RESTART: &str = "[[fault]]\nat = '500ms'\ncrash = 'n1'\nrestart_after = '10ms'\n";
 

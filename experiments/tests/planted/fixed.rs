@@ -2,7 +2,7 @@
 
 use rehearsal_experiments::{check, check_file, try_check};
 
-use crate::latch::{LATCH, RESTART, assert_no_detection, scenario};
+use crate::planted::latch::{LATCH, RESTART, assert_no_detection, scenario};
 
 /// A recurring crash whose first occurrence falls within the run for only some seeds.
 const SOMETIMES: &str = "[[fault]]\nevery = '100ms..12s'\ncrash = 'n1'\nrestart_after = '10ms'\n";

@@ -3,7 +3,7 @@
 use rehearsal_experiments::authoring::*;
 use rehearsal_experiments::prop::FirstRoleScenarios;
 
-use crate::latch::{LATCH, RESTART, assert_counterexample, assert_no_detection, scenario};
+use crate::planted::latch::{LATCH, RESTART, assert_counterexample, assert_no_detection, scenario};
 
 type Generator = fn(bug: &str, tables: &str) -> Result<(), String>;
 

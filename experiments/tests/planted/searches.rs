@@ -4,7 +4,7 @@ use rehearsal_experiments::exhaustive;
 use rehearsal_experiments::explore::{Exploration, Guided};
 use rehearsal_experiments::prelude::*;
 
-use crate::latch::{LATCH, assert_counterexample, assert_no_detection, loaded, scenario};
+use crate::planted::latch::{LATCH, assert_counterexample, assert_no_detection, loaded, scenario};
 
 pub(crate) fn guided(rest: &str) -> Exploration {
     Guided::default().runs(128).jobs(1).search(&loaded(&scenario(rest))).unwrap()

@@ -2,8 +2,8 @@
 
 use rehearsal_experiments::scenarios::shrink::{Budget, Shrunk};
 
-use crate::latch::{LATCH, RESTART, assert_counterexample, loaded, scenario};
-use crate::searches::guided;
+use crate::planted::latch::{LATCH, RESTART, assert_counterexample, loaded, scenario};
+use crate::planted::searches::guided;
 
 const SWARM: &str = "bug = 'damaging'\nswarm.sizes = [4, 7, 7, 7, 7, 7, 7, 7]\n";
 

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::import;
 use super::traces::Traces;
-use crate::support::TestDir;
+use crate::cli::support::TestDir;
 
 fn sample() -> Traces {
     Traces::new(8, |t, root, start| {

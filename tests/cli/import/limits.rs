@@ -2,7 +2,7 @@
 
 use super::import;
 use super::traces::Traces;
-use crate::support::TestDir;
+use crate::cli::support::TestDir;
 
 #[track_caller]
 fn assert_refused(input: impl AsRef<[u8]>, cause: &str) {

@@ -5,7 +5,7 @@ mod limits;
 mod model;
 mod traces;
 
-use crate::support::{TestDir, after_label, repository};
+use crate::cli::support::{TestDir, after_label, repository};
 
 /// An imported scenario, in the folder that holds it as `services.toml`.
 struct Imported {

@@ -10,8 +10,8 @@ use serde_json::Value;
 
 use super::keys::{self, Key};
 use super::{CHANGES, Effect, FILE, Observation, WARNS, check};
-use crate::support;
-use crate::witness::{Case, EXCEPTION, WitnessFile};
+use crate::guards::support;
+use crate::guards::witness::{Case, EXCEPTION, WitnessFile};
 
 /// The maximum number of events in a witness's run. It bounds the time to replay all witnesses.
 const MAX_WITNESS_EVENTS: u64 = 400_000;

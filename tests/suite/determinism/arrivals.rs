@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use rehearsal::sim::plan::RunOptions;
 use rehearsal::sim::record::RowKind;
 
-use crate::support::bundled;
+use crate::suite::support::bundled;
 
 /// Returns the time, client and operation of every call in a run. The expected value of a `cas` is
 /// omitted, because it depends on earlier replies.

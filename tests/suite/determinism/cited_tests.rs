@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::support::{files, root};
+use crate::suite::support::{files, root};
 
 /// Returns the Markdown code spans in a text.
 fn quoted(text: &str) -> impl Iterator<Item = &str> {

@@ -7,7 +7,7 @@
 #[path = "../../../examples/leaks/leaky.rs"]
 mod leaky;
 
-use crate::support::plan_of;
+use crate::suite::support::plan_of;
 use std::thread;
 
 use leaky::ENTRY;

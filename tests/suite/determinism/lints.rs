@@ -11,7 +11,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::support::root;
+use crate::suite::support::root;
 
 /// Returns the banned paths, except those in crates that may not be dependencies (`allow-invalid`).
 fn bans(text: &str) -> BTreeSet<String> {

@@ -7,7 +7,7 @@ use rehearsal::protocols::catalog::CATALOG;
 use rehearsal::scenarios::Loaded;
 use serde_json::{Value, json};
 
-use crate::support::{bundled, map_scenarios, path_or_skip, program, run, scenario_args};
+use crate::suite::support::{bundled, map_scenarios, path_or_skip, program, run, scenario_args};
 
 /// Runs a subcommand on a bundled scenario and returns its standard output.
 fn stdout(command: &mut Command, args: &[&str], loaded: &Loaded) -> String {

@@ -8,7 +8,7 @@ use rehearsal::sim::plan::{Expect, Expectation, Plan, RunOptions};
 use rehearsal::sim::record::Record;
 use rehearsal::sim::time::Span;
 
-use crate::support::{bundled, plan_of, run, untraced};
+use crate::suite::support::{bundled, plan_of, run, untraced};
 
 const SEED: u64 = 1;
 

@@ -1,6 +1,6 @@
 //! Compares the output of `check` on small invalid histories with golden files.
 
-use crate::support::{golden, program, root};
+use crate::suite::support::{golden, program, root};
 
 /// Each history file with its extra command-line options. The expected output for `NAME.edn` is in
 /// `tests/golden/failures/NAME.txt`.

@@ -2,7 +2,7 @@
 //! [Porcupine](https://github.com/anishathalye/porcupine), which is read from
 //! `$REHEARSAL_PUBLIC_HISTORIES/porcupine`.
 
-use crate::support::{path_or_skip, program};
+use crate::suite::support::{path_or_skip, program};
 
 /// The etcd histories that are linearizable.
 const LINEARIZABLE: [u32; 23] =

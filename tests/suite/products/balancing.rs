@@ -3,7 +3,7 @@
 use rehearsal::sim::record::{RowKind, RunSummary, RunVerdict};
 
 use super::traced;
-use crate::support::{bundled, run};
+use crate::suite::support::{bundled, run};
 
 const LEASTCONN: &str = include_str!("../../cases/products/redispatch-leastconn.toml");
 const FIRST: &str = include_str!("../../cases/products/redispatch-first.toml");

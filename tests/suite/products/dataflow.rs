@@ -6,7 +6,7 @@ use rehearsal::sim::plan::RunOptions;
 use rehearsal::sim::record::{RunSummary, RunVerdict};
 
 use super::load;
-use crate::support::{bundled, run_expecting};
+use crate::suite::support::{bundled, run_expecting};
 
 /// A keyed count on two workers, with a checkpoint every 5 s.
 const JOB: &str = include_str!("../../cases/products/dataflow/kill-default-network.toml");

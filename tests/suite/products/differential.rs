@@ -164,7 +164,7 @@ fn the_simulation_matches_live_servers() {
     for attempt in 0..3 {
         let output = std::process::Command::new("python3")
             .arg("-B")
-            .arg(crate::support::root().join("tests/products/record.py"))
+            .arg(crate::suite::support::root().join("tests/products/record.py"))
             .args(differences.iter().map(|(name, _)| name))
             .output()
             .expect("python3 is installed");

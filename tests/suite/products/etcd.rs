@@ -2,7 +2,7 @@
 
 use rehearsal::sim::record::RunVerdict;
 
-use crate::support::{bundled, from_text, run, run_expecting};
+use crate::suite::support::{bundled, from_text, run, run_expecting};
 
 const SCENARIO: &str = include_str!("../../cases/products/etcd-failover.toml");
 const MEASURED: &str = include_str!("../../products/etcd-failover.txt");

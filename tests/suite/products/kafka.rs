@@ -4,7 +4,7 @@ use std::fs;
 
 use rehearsal::sim::record::RunVerdict;
 
-use crate::support::{root, run};
+use crate::suite::support::{root, run};
 
 fn check_cases(folder: &str, count: usize) {
     let files = fs::read_dir(root().join("tests/cases/products/kafka").join(folder)).unwrap();

@@ -8,7 +8,7 @@ use std::fs;
 use rehearsal::sim::record::{RunSummary, RunVerdict};
 
 use super::load;
-use crate::support::{root, run};
+use crate::suite::support::{root, run};
 
 const JOB: &str = include_str!("../../cases/products/pipeline/_job.toml");
 const SECOND: i64 = 1_000_000_000;

@@ -7,7 +7,7 @@ use rehearsal::scenarios::library;
 use rehearsal_experiments::validate::figure;
 use serde_json::{Value, json};
 
-use crate::support::{bundled, golden, program, root};
+use crate::suite::support::{bundled, golden, program, root};
 
 /// Runs `validate recordings`, and returns its exit code, its output and its page.
 fn validate(args: &[&str]) -> (i32, String, String) {

@@ -7,7 +7,7 @@ pub(super) fn sorted(times: impl Iterator<Item = f64>) -> Vec<f64> {
 }
 
 pub(super) fn measured(files: &[&str], name: &str) -> Vec<f64> {
-    let folder = crate::support::root().join("tests/products/coordination");
+    let folder = crate::suite::support::root().join("tests/products/coordination");
     let text: String =
         files.iter().map(|file| std::fs::read_to_string(folder.join(file)).unwrap()).collect();
     let line = text.lines().find_map(|line| line.strip_prefix(name)).unwrap();

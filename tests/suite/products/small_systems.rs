@@ -5,7 +5,7 @@ use std::fs;
 use rehearsal::sim::record::{RunSummary, RunVerdict};
 
 use super::load;
-use crate::support::{root, run};
+use crate::suite::support::{root, run};
 
 #[track_caller]
 fn head(text: &str, set: &[&str], seed: u64) -> RunSummary {

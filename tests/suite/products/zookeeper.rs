@@ -45,7 +45,7 @@ fn print_rows(name: &str, simulated: &[f64]) {
 
 fn case(name: &str) -> String {
     let path = format!("tests/cases/products/zookeeper/zookeeper-{name}.toml");
-    std::fs::read_to_string(crate::support::root().join(path)).unwrap()
+    std::fs::read_to_string(crate::suite::support::root().join(path)).unwrap()
 }
 
 #[test]

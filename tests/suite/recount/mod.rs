@@ -14,7 +14,7 @@ use std::ops::RangeInclusive;
 use rehearsal::sim::plan::{Plan, RunOptions};
 use rehearsal::sim::record::Record;
 
-use crate::support::{bundled, plan_of};
+use crate::suite::support::{bundled, plan_of};
 
 /// For each metric, the range of values that is consistent with the trace.
 type Recount = Vec<(&'static str, RangeInclusive<u64>)>;

@@ -1,17 +1,17 @@
 //! Compares each linearizability algorithm with exhaustive search.
 //!
-//! For more cases, run `REHEARSAL_HISTORIES=10000000 cargo test -p rehearsal-check --test
-//! linearizable engines`.
+//! For more cases, run `REHEARSAL_HISTORIES=10000000 cargo test -p rehearsal-check
+//! linearizable::engines`.
 
 use rehearsal_check::{Budget, Engine, Verdict, decide_object_with, linearizable_by};
 use rehearsal_core::service::{Operation, Outcome, Sequential};
 
-use crate::generate::{corrupt, linearizable_history};
-use crate::model::{
+use crate::linearizable::generate::{corrupt, linearizable_history};
+use crate::linearizable::model::{
     Action, BasicHints, FullHints, Log, NoHints, Op, Reply, Rng, SequenceHints, add_call, is,
 };
-use crate::oracle::holds;
-use crate::random::case_count;
+use crate::linearizable::oracle::holds;
+use crate::linearizable::random::case_count;
 
 const BUDGET: Budget = Budget { configurations: 200_000 };
 
@@ -96,7 +96,7 @@ fn stale(operations: u64, appends: bool) -> Log {
     for (index, call) in log.calls.iter_mut().enumerate() {
         let at = 10 * index as u64;
         (call.called.0, call.ended) = (at, Some(rehearsal_core::time::SimTime(at + 15)));
-        let (after, reply) = crate::model::apply(&state, call.operation.1);
+        let (after, reply) = crate::linearizable::model::apply(&state, call.operation.1);
         (state, call.outcome) = (after, Outcome::Ok(reply.clone()));
         if matches!(&reply, Reply::Is(Some(_))) {
             seen.push((index, reply));

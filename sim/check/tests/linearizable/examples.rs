@@ -4,7 +4,7 @@ use rehearsal_check::{Budget, Explanation, Verdict, check_model_hints, lineariza
 use rehearsal_core::service::{OperationParams, Outcome, Service};
 use rehearsal_core::time::SimTime;
 
-use crate::model::{
+use crate::linearizable::model::{
     Action, BasicHints, FullHints, Log, NoHints, Op, Reply, SequenceHints, add_call, is,
 };
 use Action::{Append, Cas, Get, Put};

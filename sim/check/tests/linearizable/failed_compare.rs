@@ -6,8 +6,8 @@ use rehearsal_core::history::{Call, CallId};
 use rehearsal_core::service::{Accepts, Outcome, Sequential};
 use rehearsal_core::time::SimTime;
 
-use crate::model::Rng;
-use crate::random::case_count;
+use crate::linearizable::model::Rng;
+use crate::linearizable::random::case_count;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 enum Action {

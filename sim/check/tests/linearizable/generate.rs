@@ -2,7 +2,9 @@
 
 use rehearsal_core::service::Outcome;
 
-use crate::model::{Action, Log, Reply, Rng, Value, add_call, apply, sort_and_renumber};
+use crate::linearizable::model::{
+    Action, Log, Reply, Rng, Value, add_call, apply, sort_and_renumber,
+};
 
 /// Generates a linearizable history by choosing a linearization point for each operation.
 pub(crate) fn linearizable_history(

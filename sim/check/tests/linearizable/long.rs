@@ -7,7 +7,9 @@ use rehearsal_core::history::{Call, CallId};
 use rehearsal_core::service::Outcome;
 use rehearsal_core::time::SimTime;
 
-use crate::model::{Action, FullHints, Log, Op, Reply, Rng, Value, apply, sort_and_renumber};
+use crate::linearizable::model::{
+    Action, FullHints, Log, Op, Reply, Rng, Value, apply, sort_and_renumber,
+};
 
 /// Generates a linearizable history in which half of the operations are reads. One operation in
 /// fifty stays pending, and half of those never take effect.

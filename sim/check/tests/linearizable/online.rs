@@ -4,9 +4,11 @@ use rehearsal_check::{Budget, Online, OnlineStatus};
 use rehearsal_core::history::CallId;
 use rehearsal_core::service::{Outcome, Sequential};
 
-use crate::generate::{corrupt, linearizable_history};
-use crate::model::{Action, BasicHints, FullHints, Log, NoHints, Op, Reply, Rng, apply};
-use crate::oracle::holds;
+use crate::linearizable::generate::{corrupt, linearizable_history};
+use crate::linearizable::model::{
+    Action, BasicHints, FullHints, Log, NoHints, Op, Reply, Rng, apply,
+};
+use crate::linearizable::oracle::holds;
 
 /// Feeds a history to the checker in time order, with invocations first on ties.
 fn final_status<M: Sequential<Operation = Op, Reply = Reply>>(log: &Log) -> OnlineStatus {

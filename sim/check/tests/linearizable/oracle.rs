@@ -6,7 +6,7 @@ use rehearsal_core::history::Call;
 use rehearsal_core::service::Outcome;
 use rehearsal_core::time::SimTime;
 
-use crate::model::{Log, Op, Reply, Value, apply};
+use crate::linearizable::model::{Log, Op, Reply, Value, apply};
 
 /// The earliest response time at which the history's prefix is not linearizable, or `None` if the
 /// whole history is linearizable.

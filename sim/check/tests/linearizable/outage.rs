@@ -6,7 +6,7 @@ use rehearsal_check::{Budget, Verdict, linearizable};
 use rehearsal_core::service::Outcome;
 use rehearsal_core::time::SimTime;
 
-use crate::model::{
+use crate::linearizable::model::{
     Action, FullHints, Log, Reply, Rng, Value, add_call, apply, is, sort_and_renumber,
 };
 use Reply::Done;

@@ -4,8 +4,8 @@ use rehearsal_check::model::Register;
 use rehearsal_check::{Budget, Engine, Verdict, decide_object_with, linearizable_by};
 use rehearsal_core::service::Operation;
 
-use crate::model::{FullHints, Op, SequenceHints};
-use crate::recorded::{LINEARIZABLE, etcd, key_value, read};
+use crate::linearizable::model::{FullHints, Op, SequenceHints};
+use crate::linearizable::recorded::{LINEARIZABLE, etcd, key_value, read};
 
 #[test]
 #[ignore = "full tier"]

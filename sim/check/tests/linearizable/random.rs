@@ -3,9 +3,9 @@
 use rehearsal_check::{Budget, Verdict, linearizable_by};
 use rehearsal_core::service::{Operation, Sequential};
 
-use crate::generate::{corrupt, linearizable_history};
-use crate::model::{BasicHints, FullHints, Log, NoHints, Op, Reply, Rng};
-use crate::oracle::first_violation;
+use crate::linearizable::generate::{corrupt, linearizable_history};
+use crate::linearizable::model::{BasicHints, FullHints, Log, NoHints, Op, Reply, Rng};
+use crate::linearizable::oracle::first_violation;
 
 /// The response time of the first violation, if there is one. Returns an error if the budget runs
 /// out.

@@ -9,7 +9,7 @@ use rehearsal_core::history::{Call, CallId, History};
 use rehearsal_core::service::Outcome;
 use rehearsal_core::time::SimTime;
 
-use crate::model::{Action, Log, Op, Reply};
+use super::model::{Action, Log, Op, Reply};
 
 /// The numbers of the linearizable etcd histories, according to `porcupine_test.go`.
 pub(crate) const LINEARIZABLE: [u32; 23] =

@@ -8,8 +8,8 @@ use rehearsal_check::model::{
 use rehearsal_check::monitor::{Decision, decide};
 use rehearsal_core::service::Sequential;
 
-use crate::generate::{Line, log};
-use crate::oracle::is_linearizable;
+use crate::monitors::generate::{Line, log};
+use crate::monitors::oracle::is_linearizable;
 
 /// Returns the monitor's decision, after asserting that exhaustive search agrees.
 fn check<M: Sequential>(lines: &[Line<M>]) -> Option<Decision> {

@@ -7,7 +7,7 @@ use rehearsal_check::monitor::{Decision, decide};
 use rehearsal_check::{ALL, Verdict, counter_bounds, final_set, set_full, total_queue, unique_ids};
 use rehearsal_core::time::Span;
 
-use crate::generate::{Rng, Shape, linearizable_history, log};
+use crate::monitors::generate::{Rng, Shape, linearizable_history, log};
 
 /// Asserts that `verdict` is a failure with a complete explanation, and returns its summary.
 fn why(verdict: &Verdict) -> String {
@@ -192,8 +192,8 @@ fn jepsen_checkers_reject_only_non_linearizable_histories() {
                 false => CounterOp::Read,
             });
         if seed % 2 == 1 {
-            crate::generate::corrupt::<Set>(&mut rng, &mut sets, 3);
-            crate::generate::corrupt::<Counter>(&mut rng, &mut counts, 3);
+            crate::monitors::generate::corrupt::<Set>(&mut rng, &mut sets, 3);
+            crate::monitors::generate::corrupt::<Counter>(&mut rng, &mut counts, 3);
         }
         let set = decide::<Set>(&sets.calls.iter().collect::<Vec<_>>());
         let counter = decide::<Counter>(&counts.calls.iter().collect::<Vec<_>>());

@@ -8,8 +8,8 @@ use rehearsal_check::{ContainerOp, WithPeek};
 use rehearsal_core::history::Call;
 use rehearsal_core::service::Sequential;
 
-use crate::generate::{Log, Rng, Shape, corrupt, linearizable_history};
-use crate::oracle::is_linearizable;
+use crate::monitors::generate::{Log, Rng, Shape, corrupt, linearizable_history};
+use crate::monitors::oracle::is_linearizable;
 
 /// The number of histories that the monitor accepted, rejected and left undecided.
 #[derive(Debug, Default)]

@@ -8,9 +8,9 @@ use rehearsal_core::history::{Call, CallId};
 use rehearsal_core::service::{Accepts, Outcome, Sequential};
 use rehearsal_core::time::SimTime;
 
-use crate::generate::{Log, Rng, Shape, corrupt, linearizable_history};
-use crate::oracle::has_order;
-use crate::random::{case_count, text};
+use crate::monitors::generate::{Log, Rng, Shape, corrupt, linearizable_history};
+use crate::monitors::oracle::has_order;
+use crate::monitors::random::{case_count, text};
 
 /// Three registers modelled as one object, because the oracle handles only a single state.
 struct ThreeRegisters;

@@ -9,8 +9,8 @@ use rehearsal_core::history::{Call, CallId};
 use rehearsal_core::service::Outcome;
 use rehearsal_core::time::SimTime;
 
-use crate::generate::{Log, Rng, Shape, corrupt, linearizable_history};
-use crate::random::{case_count, text};
+use crate::monitors::generate::{Log, Rng, Shape, corrupt, linearizable_history};
+use crate::monitors::random::{case_count, text};
 
 fn access(operation: &RegisterOp, reply: Option<&RegisterReply>) -> (u64, RegisterAccess) {
     let access = match (operation, reply) {

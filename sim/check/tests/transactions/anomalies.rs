@@ -7,11 +7,11 @@ use rehearsal_check::transactions::{
 };
 use rehearsal_core::service::Outcome;
 
-use crate::history::{
+use crate::transactions::history::{
     Rng, a, add, by_one_client, case_count, concurrent, consecutive, invocation, l, names, r,
     require, show, w,
 };
-use crate::store::{Shape, StoreKind, run};
+use crate::transactions::store::{Shape, StoreKind, run};
 
 fn found(log: &Transactions) -> Vec<String> {
     let report = list_append(log, require(Level::StrictSerializable));

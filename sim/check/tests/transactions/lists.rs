@@ -5,9 +5,9 @@ use rehearsal_check::transactions::{
 };
 use rehearsal_core::service::Outcome;
 
-use crate::history::{Rng, case_count, names, passes, require, show};
-use crate::oracle::{Ordering, is_serializable, is_snapshot};
-use crate::store::{Shape, StoreKind, read_all, run};
+use crate::transactions::history::{Rng, case_count, names, passes, require, show};
+use crate::transactions::oracle::{Ordering, is_serializable, is_snapshot};
+use crate::transactions::store::{Shape, StoreKind, read_all, run};
 
 /// Randomly truncates, reverses or clears some of the lists that were read.
 fn corrupt(rng: &mut Rng, log: &mut Transactions) {

@@ -6,7 +6,7 @@ use rehearsal_core::history::{Call, CallId};
 use rehearsal_core::service::Outcome;
 use rehearsal_core::time::SimTime;
 
-use crate::history::{Rng, case_count};
+use crate::transactions::history::{Rng, case_count};
 
 fn send(key: u64, value: u64, offset: u64) -> LogStep {
     LogStep::Send { key, value, offset: Some(offset) }

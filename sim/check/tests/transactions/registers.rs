@@ -3,10 +3,12 @@
 use rehearsal_check::transactions::{Anomaly, Level, MicroOp, Transactions, rw_register};
 use rehearsal_core::service::Outcome;
 
-use crate::axioms::{AxiomKind, holds};
-use crate::history::{Rng, add, case_count, invocation, names, passes, require, show};
-use crate::oracle::{Ordering, is_serializable, is_snapshot};
-use crate::store::{Shape, StoreKind, read_all, run};
+use crate::transactions::axioms::{AxiomKind, holds};
+use crate::transactions::history::{
+    Rng, add, case_count, invocation, names, passes, require, show,
+};
+use crate::transactions::oracle::{Ordering, is_serializable, is_snapshot};
+use crate::transactions::store::{Shape, StoreKind, read_all, run};
 
 /// Makes some reads return another value that was written to the same key.
 pub(crate) fn corrupt(rng: &mut Rng, log: &mut Transactions) {

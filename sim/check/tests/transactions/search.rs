@@ -4,10 +4,10 @@ use rehearsal_check::Verdict;
 use rehearsal_check::transactions::{Level, MicroOp, Transactions, rw_register, rw_register_from};
 use rehearsal_core::service::Outcome;
 
-use crate::history::{Rng, case_count, consecutive, passes, r, require, show, w};
-use crate::oracle::{Ordering, is_serializable, is_snapshot};
-use crate::registers::{KINDS, corrupt, shape};
-use crate::store::{Shape, StoreKind, run};
+use crate::transactions::history::{Rng, case_count, consecutive, passes, r, require, show, w};
+use crate::transactions::oracle::{Ordering, is_serializable, is_snapshot};
+use crate::transactions::registers::{KINDS, corrupt, shape};
+use crate::transactions::store::{Shape, StoreKind, run};
 
 fn map_values(log: &Transactions, map: impl Fn(Option<u64>) -> Option<u64>) -> Transactions {
     let mut log = log.clone();

@@ -4,8 +4,8 @@ use rehearsal_check::transactions::{MicroOp, Transaction, Transactions};
 use rehearsal_core::service::Outcome;
 use rehearsal_core::time::SimTime;
 
-use crate::history::{Rng, add, invocation};
-use crate::oracle::State;
+use crate::transactions::history::{Rng, add, invocation};
+use crate::transactions::oracle::State;
 
 /// The isolation that a simulated store provides.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

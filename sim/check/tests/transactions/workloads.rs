@@ -8,7 +8,7 @@ use rehearsal_core::history::{Call, CallId, History};
 use rehearsal_core::service::Outcome;
 use rehearsal_core::time::SimTime;
 
-use crate::history::{concurrent, r, w};
+use crate::transactions::history::{concurrent, r, w};
 
 fn consecutive<O: Clone, R: Clone>(calls: &[(O, R)]) -> History<O, R> {
     let call = |(at, (operation, reply)): (u64, &(O, R))| Call {

@@ -91,7 +91,7 @@ fn an_unknown_protocol_is_reported() {
 
 #[test]
 fn a_server_without_deduplication_is_caught() {
-    let scenario = include_str!("../scenarios/crashes.toml");
+    let scenario = include_str!("../../scenarios/crashes.toml");
     let planted = format!("bug = \"writes-again\"\n{scenario}");
     let failure = rehearsal::try_check(&planted, 0..10, OWN).unwrap_err();
     assert!(failure.contains("violated: written_once"), "{failure}");

@@ -48,3 +48,5 @@ impl Protocol for Replica {
 fn the_register_is_linearizable() {
     Scenarios::of::<Replica>().role("peers", 1..=5).check();
 }
+
+mod exhaustive;

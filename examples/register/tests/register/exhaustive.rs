@@ -1,6 +1,6 @@
 //! Model-checks the register.
 
-include!("register.rs");
+use super::*;
 
 #[test]
 fn every_execution_of_two_calls_is_linearizable() {

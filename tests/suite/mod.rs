@@ -1,8 +1,4 @@
-//! End-to-end tests: bundled scenarios, scripts, histories, determinism and the documentation.
-//!
-//! `cargo test --release` runs the quick tier. `cargo test --release -- --ignored` adds the full
-//! tier, which covers the remaining seeds and the tests that need tools other than Rust's.
-//! `REHEARSAL_REWRITE=1` regenerates golden files.
+//! Tests of the bundled scenarios, scripts, histories, determinism and the documentation.
 
 mod architecture;
 mod connections;

@@ -1,0 +1,4 @@
+//! Tests of the protocol, with and without its planted bugs.
+
+mod bugs;
+mod correct;

@@ -1,0 +1,5 @@
+//! Tests of the history checkers.
+
+mod linearizable;
+mod monitors;
+mod transactions;

@@ -1,0 +1,4 @@
+//! Tests that a user's crate would have.
+
+mod program;
+mod properties;
