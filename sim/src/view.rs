@@ -1,11 +1,15 @@
 //! Node state for traces and the replay: fields, logs, queues, graph edges and hash rings.
 
+mod collections;
 mod stage;
 
 use std::fmt::{self, Display, Write as _};
 
 use crate::protocol::NodeId;
 use crate::record::FieldChange;
+
+#[doc(hidden)]
+pub use collections::join;
 
 /// The maximum length of a field's value in a trace, in characters.
 const MAX_FIELD_CHARS: usize = 200;

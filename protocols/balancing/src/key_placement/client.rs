@@ -18,7 +18,7 @@ pub struct Client {
     /// All caches in node order, with the IDs from their heartbeats.
     servers: Vec<hashing::Server>,
     /// The current placement. A membership change clears it, and the next lookup rebuilds it.
-    table: Option<Table>,
+    table: Option<(Table, Diagram)>,
     /// The number of in-flight requests to each cache.
     in_flight: Vec<u64>,
     /// Pending requests by request number.
@@ -32,6 +32,32 @@ pub struct Client {
 
 /// The number of sample keys in the ring diagram of a client's view.
 const DIAGRAM_KEYS: u64 = 180;
+
+/// What the view shows of a placement.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Diagram {
+    /// Each cache's share of the ring, if the algorithm has one.
+    shares: Option<String>,
+    owners: Vec<Option<usize>>,
+}
+
+/// Builds the placement, and its diagram, which is too costly to compute after every step.
+fn place(servers: &[hashing::Server], fx: &mut Fx<'_>) -> (Table, Diagram) {
+    let table = Table::new(servers, fx);
+    let percent = |arc| format!("{} %", (arc * 100) >> 64);
+    let shares = match &table {
+        Table::Ring(ring) => {
+            Some(Vec::from_iter(ring.arcs(servers.len()).into_iter().map(percent)).join(", "))
+        }
+        _ => None,
+    };
+    // Take one hash from each equal segment of the hash space. The offsets are pseudorandom, so
+    // that the sample is also spread evenly under modulo hashing.
+    let part = u64::MAX / DIAGRAM_KEYS;
+    let keys = (0..DIAGRAM_KEYS).map(|index| index * part + hash(index) % part);
+    let owners = keys.map(|key| table.owner(key)).collect();
+    (table, Diagram { shares, owners })
+}
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct PendingRequest {
@@ -98,7 +124,7 @@ impl Client {
         if let Some(server) = pending.server.take() {
             self.in_flight[server] -= 1;
         }
-        let table = self.table.get_or_insert_with(|| Table::new(&self.servers, fx));
+        let (table, _) = self.table.get_or_insert_with(|| place(&self.servers, fx));
         let (config, key) = (fx.config(), pending.operation.key);
         let limits = (config.balance_factor > 0).then(|| {
             let in_flight = self.in_flight.iter().sum::<u64>() + 1;
@@ -136,31 +162,19 @@ impl Client {
     /// Measures balance and key movement on sample keys (the `survey` setting). Runs once the set
     /// of live caches has been unchanged for the `silence` timeout.
     pub(super) fn run_survey(&mut self, fx: &mut Fx<'_>) {
-        let table = self.table.get_or_insert_with(|| Table::new(&self.servers, fx));
+        let (table, _) = self.table.get_or_insert_with(|| place(&self.servers, fx));
         survey::measure(table, &self.servers, self.first_survey_key, &mut self.surveyed_owners, fx);
     }
 
     pub(super) fn view(&self, view: &mut View) {
         view.field("caches", self.servers.iter().filter(|server| server.present).count());
         view.field("waiting", self.pending.len());
-        let arcs = |table: &Table| match table {
-            Table::Ring(ring) => {
-                let percent = |arc| format!("{} %", (arc * 100) >> 64);
-                let arcs = ring.arcs(self.servers.len()).into_iter().map(percent);
-                Some(arcs.collect::<Vec<_>>().join(", "))
-            }
-            _ => None,
-        };
-        let Some(table) = &self.table else { return };
-        if let Some(arcs) = arcs(table) {
-            view.field("shares", arcs);
+        let Some((_, diagram)) = &self.table else { return };
+        if let Some(shares) = &diagram.shares {
+            view.field("shares", shares);
         }
-        // Take one hash from each equal segment of the hash space. The offsets are pseudorandom, so
-        // that the sample is also spread evenly under modulo hashing.
-        let part = u64::MAX / DIAGRAM_KEYS;
-        let keys = (0..DIAGRAM_KEYS).map(|index| index * part + hash(index) % part);
         let node = |(index, _)| NodeId(u32::try_from(index).expect("node IDs fit in 32 bits"));
         let servers = self.servers.iter().enumerate().map(node);
-        view.ring("keys", servers, keys.map(|key| table.owner(key)));
+        view.ring("keys", servers, diagram.owners.iter().copied());
     }
 }

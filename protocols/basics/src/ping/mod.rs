@@ -195,7 +195,7 @@ impl Protocol for Ping {
         match self {
             Ping::Server { .. } => {}
             Ping::Client { waiting, .. } => {
-                view.field("waiting", format!("{:?}", waiting.keys().collect::<Vec<_>>()));
+                view.list("waiting", waiting.keys());
             }
         }
     }

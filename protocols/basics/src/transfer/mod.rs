@@ -248,7 +248,7 @@ impl Protocol for Transfer {
             }
             (Transfer::Receiver { files }, Input::Message { from, body }) => {
                 let Message::Packet { file, .. } = body else { return };
-                on_packet(files.entry((from, file)).or_default(), from, body, fx);
+                received_set::update(files, (from, file), |set| on_packet(set, from, body, fx));
             }
             // A refused packet is retransmitted when its timer fires. Receivers have no timers and
             // accept no calls, and no node writes to disk.
@@ -260,17 +260,13 @@ impl Protocol for Transfer {
     fn view(&self, view: &mut View) {
         match self {
             Transfer::Sender { files, .. } => {
-                let shown = |(file, sending): (&u64, &OutgoingFile)| {
-                    let (sent, fly) = (sending.next, sending.in_flight.len());
-                    format!("{file}: {sent} sent, {fly} fly")
-                };
-                view.field("files", files.iter().map(shown).collect::<Vec<_>>().join("; "));
+                view.joined("files", "; ", files, |out, (file, sending)| {
+                    write!(out, "{file}: {} sent, {} fly", sending.next, sending.in_flight.len())
+                });
             }
             Transfer::Receiver { files } => {
                 view.field("files", files.len());
-                let packets: u64 =
-                    files.values().map(|received| u64::from(received.first_missing())).sum();
-                view.field("packets", packets);
+                view.field("packets", received_set::total(files));
             }
         }
     }

@@ -1,5 +1,8 @@
 //! Tracks which packets of a file have arrived.
 
+use std::collections::BTreeMap;
+
+use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::SortedSet;
 
 /// A set of packet numbers. The contiguous prefix is stored as one number, so only packets after a
@@ -9,6 +12,30 @@ use rehearsal_sim::sorted::SortedSet;
 pub struct ReceivedSet {
     first_missing: u32,
     out_of_order: SortedSet<u32>,
+    /// The receiver's [`total`] if this is its first file, and otherwise 0. The released variant
+    /// `Transfer::Receiver` cannot gain a field for it.
+    total: u64,
+}
+
+type Files = BTreeMap<(NodeId, u64), ReceivedSet>;
+
+/// The number of packets before the first gap, summed over all files.
+pub(super) fn total(files: &Files) -> u64 {
+    files.values().next().map_or(0, |first| first.total)
+}
+
+/// Changes the set of one file, which may be new, and keeps the [`total`] up to date.
+pub(super) fn update(
+    files: &mut Files,
+    file: (NodeId, u64),
+    change: impl FnOnce(&mut ReceivedSet),
+) {
+    let total = files.values_mut().next().map_or(0, |first| std::mem::take(&mut first.total));
+    let set = files.entry(file).or_default();
+    let before = set.first_missing;
+    change(set);
+    let added = u64::from(set.first_missing - before);
+    files.values_mut().next().expect("there is a file").total = total + added;
 }
 
 impl ReceivedSet {
@@ -38,6 +65,15 @@ impl ReceivedSet {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_total_survives_a_new_first_file() {
+        let mut files = Files::new();
+        for (file, packet, expected) in [(5, 0, 1), (5, 2, 1), (3, 0, 2), (5, 1, 4), (3, 0, 4)] {
+            update(&mut files, (NodeId(0), file), |set| _ = set.insert(packet));
+            assert_eq!(total(&files), expected);
+        }
+    }
 
     #[test]
     fn duplicates_are_detected_in_any_order() {

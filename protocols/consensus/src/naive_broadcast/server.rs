@@ -131,6 +131,6 @@ impl Server {
     pub(super) fn view(&self, view: &mut View) {
         view.field("applied", self.applied);
         view.field("proposed", self.acks.len());
-        view.field("machine", format!("{:?}", self.machine));
+        view.field_with("machine", |out| write!(out, "{:?}", self.machine));
     }
 }

@@ -126,13 +126,14 @@ impl Acceptor {
     }
 
     pub(super) fn view(&self, view: &mut View) {
-        let list = |texts: Vec<String>| texts.join(" ");
-        let of = |(key, instance): (&u64, &Instance)| format!("k{key}:{:?}", instance.promised);
-        view.field("promised", list(self.instances.iter().map(of).collect()));
-        let accepted = |(key, instance): (&u64, &Instance)| {
-            instance.accepted.map(|(ballot, value)| format!("k{key}:{value}@{ballot:?}"))
-        };
-        view.field("accepted", list(self.instances.iter().filter_map(accepted).collect()));
+        view.joined("promised", " ", &self.instances, |out, (key, instance)| {
+            write!(out, "k{key}:{:?}", instance.promised)
+        });
+        let accepted =
+            self.instances.iter().filter_map(|(key, instance)| Some((key, instance.accepted?)));
+        view.joined("accepted", " ", accepted, |out, (key, (ballot, value))| {
+            write!(out, "k{key}:{value}@{ballot:?}")
+        });
 
         let last = self.instances.get(&self.last_key);
         let promised = last.map_or(Ballot::ZERO, |instance| instance.promised);

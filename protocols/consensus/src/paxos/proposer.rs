@@ -299,7 +299,7 @@ impl Proposer {
             })),
         }
         view.field("waiting", self.attempts.len());
-        view.field("decided", format!("{:?}", self.decided));
+        view.map("decided", &self.decided);
         view.replay_field("landmark::decision", self.decided.len());
     }
 }

@@ -205,7 +205,7 @@ impl Branch {
     }
 
     pub(super) fn view(&self, view: &mut View) {
-        view.field("balances", format!("{:?}", self.balances));
+        view.map("balances", &self.balances);
         view.field("paying", self.outgoing.len());
         view.field("version", self.version);
     }

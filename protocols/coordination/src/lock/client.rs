@@ -158,8 +158,9 @@ impl Client {
     }
 
     pub(super) fn view(&self, view: &mut View) {
-        let shown = |attempt: &Attempt| format!("{}: {:?}", attempt.name, attempt.phase);
-        view.field("attempts", self.attempts.values().map(shown).collect::<Vec<_>>().join("; "));
+        view.joined("attempts", "; ", self.attempts.values(), |out, attempt| {
+            write!(out, "{}: {:?}", attempt.name, attempt.phase)
+        });
     }
 }
 

@@ -108,7 +108,8 @@ impl Server {
 
     pub(super) fn view(&self, view: &mut View) {
         view.field("last_token", self.last_token);
-        let shown = |(grant, _): &(Grant, LocalTime)| format!("{}: {}", grant.lock, grant.token);
-        view.field("held", self.held.values().map(shown).collect::<Vec<_>>().join("; "));
+        view.joined("held", "; ", self.held.values(), |out, (grant, _)| {
+            write!(out, "{}: {}", grant.lock, grant.token)
+        });
     }
 }

@@ -83,9 +83,8 @@ impl Store {
     }
 
     pub(super) fn view(&self, view: &mut View) {
-        let shown = |(name, cell): (&u64, &Cell)| {
-            format!("{name}: {} (token {})", cell.value, cell.written_by)
-        };
-        view.field("cells", self.cells.iter().map(shown).collect::<Vec<_>>().join("; "));
+        view.joined("cells", "; ", &self.cells, |out, (name, cell)| {
+            write!(out, "{name}: {} (token {})", cell.value, cell.written_by)
+        });
     }
 }

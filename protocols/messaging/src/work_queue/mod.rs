@@ -34,7 +34,7 @@ use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::Span;
 use rehearsal_sim::uses::{Feature, Uses};
-use rehearsal_sim::view::View;
+use rehearsal_sim::view::{View, join};
 use rehearsal_sim::{kinds, mutant};
 
 pub use bugs::Bug;
@@ -221,11 +221,11 @@ impl Protocol for WorkQueue {
     fn view(&self, view: &mut View) {
         match self {
             WorkQueue::Broker(broker) => {
-                let shown = |(key, queue): (&u64, &VecDeque<u64>)| format!("{key}: {queue:?}");
-                view.field(
-                    "queues",
-                    broker.queues.iter().map(shown).collect::<Vec<_>>().join("; "),
-                );
+                view.joined("queues", "; ", &broker.queues, |out, (key, queue)| {
+                    write!(out, "{key}: [")?;
+                    join(out, ", ", queue, |out, item| write!(out, "{item}"))?;
+                    out.write_str("]")
+                });
             }
             WorkQueue::Client(client) => view.field("waiting", client.waiting()),
             WorkQueue::Damaged => {}

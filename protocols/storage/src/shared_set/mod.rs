@@ -234,7 +234,7 @@ impl Protocol for SharedSet {
         match self {
             SharedSet::Server(server) => {
                 let elements = server.cells.iter().filter(|(_, cell)| cell.is_in);
-                view.field("elements", format!("{:?}", elements.collect::<Vec<_>>()));
+                view.list("elements", elements);
             }
             SharedSet::Client(client) => view.field("waiting", client.waiting()),
             SharedSet::Damaged => {}

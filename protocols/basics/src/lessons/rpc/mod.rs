@@ -226,7 +226,7 @@ impl Server {
     }
 
     fn view(&self, view: &mut View) {
-        view.field("counters", format!("{:?}", self.counters));
+        view.map("counters", &self.counters);
         let counters = self.counters.iter().take(3);
         let mut values: Vec<_> =
             counters.map(|(key, count)| (format!("counter k{key}"), count.to_string())).collect();
@@ -352,7 +352,7 @@ impl Protocol for Rpc {
         match self {
             Rpc::Server(server) => server.view(view),
             Rpc::Client(client) => {
-                view.field("waiting", format!("{:?}", client.waiting.keys().collect::<Vec<_>>()));
+                view.list("waiting", client.waiting.keys());
             }
             Rpc::Damaged => {}
         }

@@ -81,7 +81,7 @@ impl<M: Machine> Leader<M> {
     pub(super) fn view(&self, view: &mut View) {
         view.field("next", self.next_slot);
         let open = self.open.iter().map(|(slot, open)| (slot, open.accepted.len()));
-        view.field("accepted", format!("{:?}", open.collect::<SortedMap<_, _>>()));
+        view.map("accepted", open);
         view.field("pending", self.pending.len());
     }
 }

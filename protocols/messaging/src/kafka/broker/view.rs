@@ -5,16 +5,26 @@ use rehearsal_sim::view::View;
 
 use super::{Broker, Log};
 use crate::kafka::TopicPartition;
-use crate::kafka::record::Body;
+use crate::kafka::record::{Batch, Body};
 use crate::kafka::text::Brokers;
 
 /// The number of records at the end of a log that the replay labels with their keys.
-const LABELLED: u64 = 8;
+const LABELLED: usize = 8;
+
+/// The log's offsets from the newest to the oldest, each with the first batch that ends after it.
+fn newest_first(log: &Log) -> impl Iterator<Item = (u64, &Batch)> {
+    let mut index = log.batches.len();
+    (log.start..log.end()).rev().map(move |offset| {
+        while index > 0 && log.batches[index - 1].extent.end > offset {
+            index -= 1;
+        }
+        (offset, &*log.batches[index])
+    })
+}
 
 /// The key of the record at an offset, `C` or `A` for a transaction marker, and otherwise `-`.
-fn label(log: &Log, offset: u64) -> String {
-    let batch = log.read(offset, u64::MAX).next().filter(|batch| batch.extent.start <= offset);
-    let key = match batch.map(|batch| (&batch.body, offset - batch.extent.start)) {
+fn label((offset, batch): (u64, &Batch)) -> String {
+    let key = match offset.checked_sub(batch.extent.start).map(|index| (&batch.body, index)) {
         Some((Body::Marker { commit, .. }, _)) => {
             return if *commit { "C" } else { "A" }.to_owned();
         }
@@ -70,9 +80,13 @@ impl Broker {
                 |offset| log.read(offset, u64::MAX).next().map_or(0, |batch| batch.extent.epoch);
             let cells = (log.start..log.end()).map(|offset| epoch(offset).to_string());
             view.log("log", log.start + 1, cells, log.high_watermark);
-            view.epochs("records", log.end(), (log.start..log.end()).rev().map(epoch));
-            let first = log.end().saturating_sub(LABELLED).max(log.start);
-            let labels = Vec::from_iter((first..log.end()).map(|offset| label(log, offset)));
+            view.epochs(
+                "records",
+                log.end(),
+                newest_first(log).map(|(_, batch)| batch.extent.epoch),
+            );
+            let mut labels = Vec::from_iter(newest_first(log).take(LABELLED).map(label));
+            labels.reverse();
             view.replay_field("stage::records", labels.join(" "));
             if replica.leader.is_some() {
                 view.values([("in sync", Brokers(&replica.state.isr))]);

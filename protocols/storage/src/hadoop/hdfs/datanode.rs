@@ -273,7 +273,7 @@ impl DataNode {
     }
 
     pub(crate) fn view(&self, view: &mut View) {
-        view.field("new replicas", self.replicas.new_count());
+        view.field("new replicas", self.replicas.new_count);
         view.queue("disk", self.disk.queue_length(), None);
     }
 }

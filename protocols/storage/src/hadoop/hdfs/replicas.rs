@@ -28,6 +28,8 @@ pub(crate) struct Replicas {
     initial: Option<Layout>,
     /// Changes since the start. A deleted replica is empty, and keeps its stamp as a fence.
     changed: SortedMap<BlockId, Block>,
+    /// The number of replicas in `changed` that are not empty.
+    pub(super) new_count: usize,
     /// The changes that are only in the page cache. `None` if writers sync.
     dirty: Option<SortedMap<BlockId, Block>>,
     pub(super) namenodes: Vec<NodeId>,
@@ -64,7 +66,8 @@ impl Replicas {
             }
         }
         changed.values().for_each(|replica| fx.emit(Event::ReplicaStored(*replica)));
-        Replicas { initial, changed, dirty, namenodes, version: (fx.incarnation(), 0) }
+        let new_count = changed.values().filter(|replica| replica.bytes > 0).count();
+        Replicas { initial, changed, new_count, dirty, namenodes, version: (fx.incarnation(), 0) }
     }
 
     /// This node's replica, which is empty if it has none.
@@ -81,7 +84,9 @@ impl Replicas {
     }
 
     pub(super) fn store(&mut self, replica: Block, fx: &mut Fx<'_>) {
-        self.changed.insert(replica.id, replica);
+        let old = self.changed.insert(replica.id, replica);
+        self.new_count += usize::from(replica.bytes > 0);
+        self.new_count -= usize::from(old.is_some_and(|old| old.bytes > 0));
         match &mut self.dirty {
             None => fx.append(Record::Replica(replica)),
             Some(dirty) => {
@@ -125,9 +130,5 @@ impl Replicas {
         let ids = (0..input).chain(self.changed.keys().copied().filter(|id| *id >= input));
         let all = ids.map(|id| self.get(id, fx)).filter(|replica| replica.bytes > 0).collect();
         send_stored(namenode, Message::BlockReport(self.version, all), fx);
-    }
-
-    pub(super) fn new_count(&self) -> usize {
-        self.changed.values().filter(|replica| replica.bytes > 0).count()
     }
 }
