@@ -7,6 +7,7 @@ mod check;
 mod compare;
 mod completions;
 mod console;
+mod debug_build;
 mod exercise;
 mod explore;
 mod export;

@@ -10,10 +10,12 @@ use rehearsal_scenarios::shrink::Size;
 use rehearsal_sim::plan::Plan;
 use rehearsal_sim::time::{SimTime, Span};
 
-use super::print;
+use super::{debug_build, print};
 
 /// The wall-clock time before a run's progress bar appears, so that short runs show none.
 const DISPLAY_DELAY: Duration = Duration::from_secs(1);
+/// The number of progress reports, at 16,384 events each, from which a run counts as long work.
+const LONG_RUN_REPORTS: u64 = 16;
 const SECOND: u64 = 1_000_000_000;
 
 thread_local! {
@@ -25,6 +27,7 @@ thread_local! {
 struct Bar {
     started: Instant,
     length: Span,
+    reports: u64,
     shown: Option<ProgressBar>,
 }
 
@@ -32,17 +35,21 @@ struct Bar {
 pub(super) struct RunGuard;
 
 /// Prepares a progress bar for a run on this thread. Returns its guard and the callback for
-/// [`RunOptions::progress`], which is `None` if stderr is not a terminal.
+/// [`RunOptions::progress`], which is `None` if there would be nothing to show.
 ///
 /// [`RunOptions::progress`]: rehearsal_sim::plan::RunOptions::progress
 pub(super) fn for_run(plan: &Plan) -> (RunGuard, Option<fn(SimTime)>) {
-    let is_terminal = std::io::stderr().is_terminal();
-    if is_terminal {
-        let bar =
-            Bar { started: Instant::now(), length: rehearsal_nodes::run_length(plan), shown: None };
+    let is_shown = std::io::stderr().is_terminal() || debug_build::has_note();
+    if is_shown {
+        let bar = Bar {
+            started: Instant::now(),
+            length: rehearsal_nodes::run_length(plan),
+            reports: 0,
+            shown: None,
+        };
         BAR.set(Some(bar));
     }
-    (RunGuard, is_terminal.then_some(update as fn(SimTime)))
+    (RunGuard, is_shown.then_some(update as fn(SimTime)))
 }
 
 impl Indicator for RunGuard {}
@@ -58,7 +65,11 @@ impl Drop for RunGuard {
 /// Advances this thread's progress bar to the simulated time `now`.
 fn update(now: SimTime) {
     BAR.with_borrow_mut(|bar| {
-        let Some(Bar { started, length, shown }) = bar else { return };
+        let Some(Bar { started, length, reports, shown }) = bar else { return };
+        *reports += 1;
+        if now.0 / *reports < length.0 / LONG_RUN_REPORTS {
+            shown.as_ref().map_or_else(debug_build::note, |bar| bar.suspend(debug_build::note));
+        }
         let elapsed = started.elapsed();
         if elapsed < DISPLAY_DELAY {
             return;
@@ -88,6 +99,9 @@ pub(super) fn while_building<R>(path: &str, build: impl FnOnce() -> R) -> R {
 
 /// Creates the progress bar of a task.
 pub(super) fn start(task: Task<'_>) -> Box<dyn Indicator> {
+    if !matches!(task, Task::Simulation(_)) {
+        debug_build::note();
+    }
     match task {
         Task::Simulation(plan) => Box::new(for_run(plan).0),
         Task::Runs(runs) => {

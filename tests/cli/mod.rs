@@ -10,6 +10,7 @@ mod check_inputs;
 mod chrome;
 mod contract;
 mod custom_catalog;
+mod debug_build;
 mod distribution_files;
 mod evidence;
 mod exercises;

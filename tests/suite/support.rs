@@ -22,7 +22,7 @@ pub(crate) fn root() -> &'static Path {
 /// The `rehearsal` binary of this build.
 pub(crate) fn program() -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_rehearsal"));
-    command.env("NO_COLOR", "1");
+    command.env("NO_COLOR", "1").env("REHEARSAL_NO_BUILD_NOTE", "1");
     command
 }
 

@@ -49,6 +49,7 @@ pub(super) fn main(catalog: &[Entry], args: &super::Args) -> Result<Exit, Failur
     limits.max_depth = args.exhaustive.max_depth;
     limits.check_budget = args.scenario.check_budget;
     limits.progress = progress;
+    crate::cli::debug_build::note();
     let report = explore(&loaded, &limits).map_err(|error| failure(&error, catalog))?;
 
     let found = report.counterexample.as_ref();

@@ -62,6 +62,7 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     choose(&mut gallery, &args.demos)?;
     let is_complete = args.from.is_none() && args.demos.is_empty();
     let pages = work::pages(catalog, &mut gallery, is_complete)?;
+    super::debug_build::note();
     let mut course = CourseBuild::new(catalog, course::BESIDE_GALLERY, false);
     let lessons = course::built_in();
     if is_complete && course.has_protocols_for(&lessons) {
@@ -94,6 +95,7 @@ fn write_course(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
             })?
         }
     };
+    super::debug_build::note();
     let mut course = CourseBuild::new(catalog, INDEX, args.site);
     course.render(&lessons)?;
     let folder = Folder::open(&args.out, &course.files().collect::<Vec<_>>())?;
