@@ -80,7 +80,8 @@
 //!
 //! | Feature | Adds |
 //! |---|---|
-//! | `prop` | `Scenarios` and the other generators |
+//! | `prop` (default) | `Scenarios` and the other generators |
+//! | `consensus` | Raft and Paxos in [`consensus`], without the rest of `full` |
 //! | `html` | A page that replays the run of a failed test |
 //! | `full` (default) | The bundled [`protocols`], the [`reports`] and the command line. A protocol test needs none of them. |
 //!
@@ -143,6 +144,8 @@
 
 #[cfg(feature = "full")]
 pub mod cli;
+#[cfg(feature = "consensus")]
+pub mod consensus;
 #[cfg(feature = "prop")]
 pub mod prop;
 

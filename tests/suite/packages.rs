@@ -81,12 +81,14 @@ fn library_users_do_not_compile_the_command_line() {
     assert!(default.contains("proptest") && !default.contains("rehearsal-reports"), "{default}");
 }
 
+/// The packages that a user of `rehearsal` compiles.
+fn names(flags: &str) -> BTreeSet<String> {
+    let tree = cargo(&format!("tree --locked -p rehearsal -e normal --prefix none {flags}"));
+    tree.lines().filter_map(|line| line.split(' ').next()).map(str::to_owned).collect()
+}
+
 #[test]
 fn without_default_features_only_a_protocol_test_is_built() {
-    let names = |flags: &str| -> BTreeSet<String> {
-        let tree = cargo(&format!("tree --locked -p rehearsal -e normal --prefix none {flags}"));
-        tree.lines().filter_map(|line| line.split(' ').next()).map(str::to_owned).collect()
-    };
     let (lean, full) = (names("--no-default-features --features prop"), names("--features prop"));
     assert!(lean.contains("proptest") && lean.contains("rehearsal-experiments"));
     let optional = "anstream clap csv fs4 jprop maud md5 plotters statrs time rehearsal-formats \
@@ -94,6 +96,14 @@ fn without_default_features_only_a_protocol_test_is_built() {
     for name in optional.split(' ') {
         assert!(full.contains(name) && !lean.contains(name), "{name}");
     }
+}
+
+#[test]
+fn raft_and_paxos_add_only_their_own_crates() {
+    let with = |features: &str| names(&format!("--no-default-features --features {features}"));
+    let added = &with("prop,consensus") - &with("prop");
+    let expected = ["md5", "rehearsal-protocols-common", "rehearsal-protocols-consensus"];
+    assert_eq!(Vec::from_iter(added), expected);
 }
 
 #[test]
@@ -144,19 +154,18 @@ fn only_the_histogram_reaches_num_traits() {
     assert_eq!(Vec::from_iter(users), ["hdrhistogram"]);
 }
 
-/// A dev-dependency that enables a feature makes the tests rebuild everything that uses it. Only `prop`
-/// is worth that, because it keeps proptest out of the first build.
+/// Cargo rebuilds a crate, and everything that uses it, for each new set of features.
 #[test]
-fn the_tests_reuse_the_build_of_the_engine_and_the_protocols() {
-    let features = |edges| {
-        cargo(&format!("tree --locked --prefix none --no-dedupe -f {{p}}:{{f}} -e {edges}"))
+fn run_test_and_install_share_one_build() {
+    let features = |flags: &str| -> BTreeSet<String> {
+        let tree = cargo(&format!("tree --locked --prefix none -f {{p}}:{{f}} -e {flags}"));
+        tree.lines().map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
     };
-    let (program, tests) = (features("normal,build"), features("normal,build,dev"));
-    assert!(!program.contains("proptest") && tests.contains("proptest"));
-    let tests: BTreeSet<&str> = tests.lines().collect();
-    let rebuilt = program.lines().filter(|line| !tests.contains(line));
-    let rebuilt: BTreeSet<&str> = rebuilt.filter_map(|line| line.split(' ').next()).collect();
-    assert_eq!(Vec::from_iter(rebuilt), ["rehearsal", "rehearsal-experiments"]);
+    let install = features("normal,build -p rehearsal");
+    for flags in ["normal,build", "normal,build,dev"] {
+        assert_eq!(&install - &features(flags), BTreeSet::new(), "{flags}");
+    }
+    assert!(!install.is_subset(&features("normal,build -p rehearsal --features html")));
 }
 
 #[test]
