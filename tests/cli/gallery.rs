@@ -190,24 +190,15 @@ fn usage_errors_are_reported_before_any_page_is_written() {
 #[test]
 fn an_interrupt_leaves_an_index_of_the_finished_pages() {
     use std::process::Stdio;
-    use std::thread::sleep;
-    use std::time::Duration;
 
     let dir = setup();
     let long = dir.read("ping.toml").replace("duration = \"2s\"", "duration = \"100h\"");
     dir.write("slow.toml", long);
     let mut command =
         dir.command(&["gallery", "--from", "small.toml", "--out", "pages", "--jobs", "1"]);
-    let child =
+    let mut child =
         command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().expect("the program starts");
-    for _ in 0..600 {
-        if dir.path("pages/a1.2.html").is_file() {
-            break;
-        }
-        sleep(Duration::from_millis(100));
-    }
-    // A page is recorded as finished shortly after its file appears.
-    sleep(Duration::from_millis(300));
+    crate::cli::support::wait_until(&mut child, || dir.path("pages/a1.2.html").is_file());
     crate::cli::support::interrupt(&child);
     let output = CommandOutput::of(&child.wait_with_output().unwrap()).exits(130);
     let expected = "interrupted; 2 of 3 pages are finished: pages/index.html\n";

@@ -1,11 +1,11 @@
 //! Checks that Ctrl-C gives exit code 130 and leaves no partially written files.
 
-use std::io::{BufRead as _, BufReader};
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::os::fd::OwnedFd;
+use std::os::unix::net::UnixStream;
 use std::process::Stdio;
-use std::thread::sleep;
-use std::time::Duration;
 
-use crate::cli::support::{TestDir, interrupt};
+use crate::cli::support::{TestDir, interrupt, wait_until};
 
 /// A long scenario that prints a warning when it is loaded. Tests wait for the warning before they
 /// interrupt it.
@@ -37,7 +37,6 @@ fn an_interrupted_command_exits_with_130_and_leaves_nothing() {
         let mut line = String::new();
         stderr.read_line(&mut line).unwrap();
         assert!(line.starts_with("warning: "), "{line}");
-        sleep(Duration::from_millis(100));
         assert!(child.try_wait().unwrap().is_none(), "{args:?} ended early");
         interrupt(&child);
         let rest: Vec<String> = stderr.lines().map_while(Result::ok).collect();
@@ -51,33 +50,30 @@ fn an_interrupted_command_exits_with_130_and_leaves_nothing() {
 
 const INTERRUPTED: &str = "interrupted; no partial files were written";
 
-/// Sends the interrupt at 24 points of a short run, including while it writes its results.
+/// Interrupts 24 runs, each once it has created a given number of its files and folders.
 #[test]
 fn an_interrupt_at_any_time_leaves_all_results_or_none() {
     let dir = TestDir::new();
-    let begun = std::time::Instant::now();
-    dir.run(&["run", "raft.toml", "--out", "whole"]).exits(0);
-    let length = begun.elapsed();
+    dir.run(&["run", "ping.toml", "--out", "whole"]).exits(0);
     let whole = dir.tree("whole");
-    let mut ends = Vec::new();
-    for round in 1..=24 {
-        let mut command = dir.command(&["run", "raft.toml"]);
-        let mut child = command
-            .stdout(Stdio::null())
-            .stderr(Stdio::null())
-            .spawn()
-            .expect("the program starts");
-        sleep(length * round / 20);
+    // A run cannot end before its interrupt, because its output goes to a full socket.
+    let (mut full, _reader) = UnixStream::pair().unwrap();
+    full.set_nonblocking(true).unwrap();
+    while full.write(&[0]).is_ok() {}
+    full.set_nonblocking(false).unwrap();
+    for created in (0..=whole.len()).cycle().take(24) {
+        let mut command = dir.command(&["run", "ping.toml"]);
+        command.stdout(OwnedFd::from(full.try_clone().unwrap())).stderr(Stdio::null());
+        let mut child = command.spawn().expect("the program starts");
+        wait_until(&mut child, || dir.tree("results").len() >= created);
         interrupt(&child);
         let status = child.wait().unwrap();
         // A signal that arrives before the handler is installed kills the process without an exit
         // code.
-        assert!(matches!(status.code(), Some(0 | 130) | None), "{status}");
-        ends.push(status.code());
+        assert!(status.code().map_or(created == 0, |code| code == 130), "{status}");
         let left = dir.tree("results");
-        assert!(left.is_empty() || left == whole, "round {round}, {status}: {left:#?}");
-        assert!(!dir.tree(".").iter().any(|path| path.contains(".tmp")), "round {round}");
+        assert!(left.is_empty() || left == whole, "after {created}, {status}: {left:#?}");
+        assert!(!dir.tree(".").iter().any(|path| path.contains(".tmp")), "after {created}");
         let _ = std::fs::remove_dir_all(dir.path("results"));
     }
-    assert!(ends.contains(&Some(130)) || ends.contains(&None), "{ends:?}");
 }

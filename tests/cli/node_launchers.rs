@@ -47,7 +47,10 @@ fn every_style_of_io_repeats_in_virtual_time() {
 #[ignore = "full tier"]
 fn threads_run_in_real_time_and_exceptions_are_shown() {
     for (file, exception) in [("styles.py", "KeyError"), ("styles.mjs", "TypeError")] {
-        assert!(run(file, "threads", "--no-trace").exits(0).out.contains("not repeatable"));
+        // A run that the machine stalled has no verdict, so wait for one that has.
+        let mut runs = (0..100).map(|_| run(file, "threads", "--no-trace"));
+        let decided = runs.find(|run| run.code != Some(3) || !run.out.contains("lagged"));
+        assert!(decided.expect("every run lagged").exits(0).out.contains("not repeatable"));
         assert!(run(file, "threads", "--twice").exits(2).err.contains("uses threads"));
         let out = run(file, "unknown", "--no-trace").exits(1).out;
         assert!(out.contains("n1 exited with code 1") && out.contains(exception), "{out}");

@@ -8,8 +8,6 @@ use serde_json::Value;
 
 use crate::cli::support::{CommandOutput, TestDir, after_label, example, words};
 
-const SHORT_LIMIT: &str = "--set maelstrom.step_limit=500ms";
-
 /// Runs a command line that contains `--bin` already.
 fn rerun(dir: &TestDir, bug: &str, line: &str) -> CommandOutput {
     let mut workloads = PROGRAMS.iter().map(|one| one.name.trim_start_matches("maelstrom/"));
@@ -114,10 +112,8 @@ fn a_misbehaving_process_is_reported_with_its_stderr() {
         ("misroutes", "node_protocol", "unknown node `n9`"),
         ("omits", "node_protocol", "without a value in `echo`"),
     ] {
-        let workload =
-            if property == "node_responsive" { &format!("echo {SHORT_LIMIT}") } else { "echo" };
         assert_eq!(
-            violates(bug, workload, property, text)["explanation"]["details"][0],
+            violates(bug, "echo", property, text)["explanation"]["details"][0],
             "stderr: last words"
         );
     }
@@ -136,10 +132,11 @@ fn no_process_outlives_a_hang_or_a_killed_simulator() {
         let mut command =
             dir.command(&["run", "maelstrom/echo", "--set", "maelstrom.log_stderr=true"]);
         command
-            .args(words(SHORT_LIMIT))
+            .args(is_killed.then_some("--set=maelstrom.step_limit=1h"))
             .arg("--bin")
             .arg(example("test-node"))
-            .env("NODE_BUG", "forks");
+            .env("NODE_BUG", "forks")
+            .env("NODE_SURVIVED", dir.path("survived"));
         let mut child = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
         let line = BufReader::new(child.stderr.take().unwrap()).lines().nth(1).unwrap().unwrap();
         if is_killed {
@@ -147,11 +144,10 @@ fn no_process_outlives_a_hang_or_a_killed_simulator() {
         }
         child.wait().unwrap();
         for pid in after_label("n0: pids", &line).split(' ') {
-            let has_ended = (0..6000).any(|_| {
-                std::thread::sleep(std::time::Duration::from_millis(10));
-                std::fs::read_link(format!("/proc/{pid}/exe")).is_err()
-            });
-            assert!(has_ended, "{pid} is still running");
+            while std::fs::read_link(format!("/proc/{pid}/exe")).is_ok() {
+                std::thread::sleep(crate::cli::support::POLL_INTERVAL);
+            }
+            assert!(!dir.path("survived").exists(), "{pid} was not killed");
         }
     }
 }

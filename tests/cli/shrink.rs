@@ -153,40 +153,31 @@ fn usage_errors_are_reported() {
     );
 }
 
-/// Interrupts a search that takes at least ten seconds. If the interrupt comes before there is a
-/// result to save, the test retries with a longer delay.
 #[cfg(unix)]
 #[test]
 fn an_interrupt_saves_the_smallest_scenario_so_far() {
-    use std::io::Read as _;
-    use std::process::Stdio;
-    use std::thread::sleep;
-    use std::time::Duration;
+    use crate::cli::support::{CommandOutput, example, interrupt, spawn_until_stuck, words};
 
-    let bug = "next-index-never-falls";
-    let args = ["shrink", "raft/swarm", "--seed", "0", "--bug", bug, "--out", "x.toml"];
-    for wait in [1, 4, 16] {
-        let dir = TestDir::new();
-        let mut command = dir.command(&args);
-        let mut child = command
-            .stdout(Stdio::null())
-            .stderr(Stdio::piped())
-            .spawn()
-            .expect("the program starts");
-        sleep(Duration::from_millis(500 * wait));
-        crate::cli::support::interrupt(&child);
-        let mut output = String::new();
-        child.stderr.take().expect("piped").read_to_string(&mut output).expect("text");
-        assert_eq!(child.wait().expect("the program exits").code(), Some(130), "{output}");
-        if output.contains("no smaller scenario was found") {
-            continue;
-        }
-        assert!(output.contains("interrupted; saved the smallest scenario so far\n"), "{output}");
-        assert_eq!(after_label("minimal:", &output), "rehearsal run x.toml");
-        assert!(violated(&dir, "x.toml").iter().any(|one| one == "progress"));
-        return;
-    }
-    panic!("no run ended in time");
+    let dir = TestDir::new();
+    std::os::unix::fs::symlink(example("test-node"), dir.path("node")).unwrap();
+    let command = |line: &str| {
+        let mut command = dir.command(&[]);
+        command.args(words(line)).env("NODE_BUG", "omits");
+        command
+    };
+    let interrupt_after = |starts| {
+        let line = "shrink maelstrom/echo --bin node --set maelstrom.step_limit=1h --out x.toml";
+        let child = spawn_until_stuck(&dir, &mut command(line), starts);
+        interrupt(&child);
+        CommandOutput::of(&child.wait_with_output().unwrap()).exits(130).err
+    };
+    assert!(interrupt_after(1).contains("no smaller scenario was found"));
+    assert!(!dir.path("x.toml").exists());
+    let output = interrupt_after(5);
+    assert!(output.contains("interrupted; saved the smallest scenario so far\n"), "{output}");
+    assert_eq!(after_label("minimal:", &output), "rehearsal run x.toml --bin node");
+    let rerun = CommandOutput::of(&command("run x.toml --bin node").output().unwrap());
+    assert!(rerun.exits(1).out.contains("violated: node_protocol"));
 }
 
 #[test]

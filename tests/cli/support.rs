@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output, Stdio};
+use std::process::{Child, Command, Output, Stdio};
 
 use tempfile::TempDir;
 
@@ -158,8 +158,8 @@ impl TestDir {
 
 fn walk(folder: &Path, prefix: &str, found: &mut Vec<String>) {
     let Ok(entries) = fs::read_dir(folder) else { return };
-    for entry in entries {
-        let path = entry.unwrap().path();
+    for entry in entries.flatten() {
+        let path = entry.path();
         let name = format!("{prefix}{}", path.file_name().unwrap().to_string_lossy());
         if let Ok(target) = fs::read_link(&path) {
             found.push(format!("{name} -> {}", target.display()));
@@ -186,9 +186,30 @@ pub(crate) fn example(name: &str) -> PathBuf {
     binary
 }
 
+/// Waits for a condition without a time limit. Fails if the process ends first.
+#[track_caller]
+pub(crate) fn wait_until(child: &mut Child, condition: impl Fn() -> bool) {
+    while !condition() {
+        assert_eq!(child.try_wait().unwrap(), None, "the process ended early");
+        std::thread::sleep(POLL_INTERVAL);
+    }
+}
+
+pub(crate) const POLL_INTERVAL: std::time::Duration = std::time::Duration::from_millis(1);
+
+/// Starts a command that runs `test-node`, and waits until it is stuck in the node process that
+/// follows the first `starts`.
+pub(crate) fn spawn_until_stuck(dir: &TestDir, command: &mut Command, starts: usize) -> Child {
+    dir.write("starts", "");
+    command.env("NODE_STARTS", starts.to_string()).env("NODE_COUNTER", dir.path("starts"));
+    let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    wait_until(&mut child, || dir.read("starts").len() > starts);
+    child
+}
+
 /// Sends SIGINT, as Ctrl-C does.
 #[cfg(unix)]
-pub(crate) fn interrupt(child: &std::process::Child) {
+pub(crate) fn interrupt(child: &Child) {
     // Minimal systems have `kill` only as a shell builtin.
     let kill = format!("kill -INT {}", child.id());
     assert!(Command::new("/bin/sh").args(["-c", &kill]).status().unwrap().success());

@@ -2,22 +2,41 @@
 //! must lose no seed, repeat none, and print the same output as an uninterrupted sweep.
 
 use std::collections::BTreeMap;
-use std::process::{Child, Stdio};
+use std::process::Child;
 use std::sync::OnceLock;
-use std::thread::sleep;
-use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use crate::cli::support::TestDir;
+use crate::cli::support::{TestDir, example, spawn_until_stuck, wait_until};
 
-/// A single-threaded sweep that lasts long enough to be interrupted on any machine.
-const SWEEP: [&str; 6] = ["sweep", "raft.toml", "--seeds", "0..900", "--jobs", "1"];
+/// A single-threaded sweep of a program that a test can stop at a known seed.
+const SWEEP: [&str; 8] =
+    ["sweep", "echo.toml", "--bin", "node.exe", "--seeds", "0..900", "--jobs", "1"];
+
+const ECHO: &str = r#"
+protocol = "maelstrom"
+duration = "100ms"
+maelstrom = { workload = "echo", step_limit = "1h" }
+cluster = { servers = 1, clients = 1 }
+workload = { users = 1, think = "30ms" }
+expect = [{ valid_history = true }]
+"#;
+
+/// A folder with the files of [`SWEEP`].
+fn setup() -> TestDir {
+    let dir = TestDir::new();
+    dir.write("echo.toml", ECHO);
+    #[cfg(unix)]
+    std::os::unix::fs::symlink(example("test-node"), dir.path("node.exe")).unwrap();
+    #[cfg(not(unix))]
+    std::fs::copy(example("test-node"), dir.path("node.exe")).unwrap();
+    dir
+}
 
 /// Returns the output of an uninterrupted [`SWEEP`].
 fn uninterrupted_output() -> &'static str {
     static WHOLE: OnceLock<String> = OnceLock::new();
-    WHOLE.get_or_init(|| TestDir::new().run(&SWEEP).exits(0).stable_output())
+    WHOLE.get_or_init(|| setup().run(&SWEEP).exits(0).stable_output())
 }
 
 /// Returns the path of the journal, if it exists yet.
@@ -43,27 +62,21 @@ fn seeds(dir: &TestDir) -> BTreeMap<u64, usize> {
     seeds
 }
 
-/// Starts a command, and waits until the journal has at least `until` rows.
-fn spawn_until_rows(dir: &TestDir, args: &[&str], until: usize) -> Child {
-    let mut command = dir.command(args);
-    let mut child =
-        command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the program starts");
-    let deadline = Instant::now() + Duration::from_secs(120);
-    while rows(dir) < until {
-        assert!(child.try_wait().unwrap().is_none(), "it ended with {} rows", rows(dir));
-        assert!(Instant::now() < deadline, "only {} rows", rows(dir));
-        sleep(Duration::from_millis(10));
-    }
+/// Starts a sweep that gets stuck, and waits until it has added 20 rows to the journal.
+fn spawn_until_rows(dir: &TestDir, args: &[&str]) -> Child {
+    let before = rows(dir);
+    let mut child = spawn_until_stuck(dir, &mut dir.command(args), 40);
+    wait_until(&mut child, || rows(dir) >= before + 20);
     child
 }
 
 #[test]
 fn a_killed_sweep_resumes_with_the_same_output() {
-    let dir = TestDir::new();
-    let resumed = |jobs| [&SWEEP[..5], &[jobs, "--resume"]].concat();
+    let dir = setup();
+    let resumed = |jobs| [&SWEEP[..7], &[jobs, "--resume"]].concat();
     let mut least = 0;
     for jobs in ["2", "1", "1"] {
-        let mut child = spawn_until_rows(&dir, &resumed(jobs), rows(&dir) + 20);
+        let mut child = spawn_until_rows(&dir, &resumed(jobs));
         child.kill().unwrap(); // SIGKILL: no handler runs
         let output = child.wait_with_output().unwrap();
         let killed = if cfg!(windows) { Some(1) } else { None };
@@ -183,8 +196,8 @@ fn without_resume_the_journal_is_discarded_with_a_notice() {
 
 #[test]
 fn concurrent_sweeps_cannot_share_a_journal() {
-    let dir = TestDir::new();
-    let mut first = spawn_until_rows(&dir, &SWEEP, 2);
+    let dir = setup();
+    let mut first = spawn_until_rows(&dir, &SWEEP);
     let before = rows(&dir);
     let second = dir.run(&[&SWEEP[..], &["--resume"]].concat()).exits(2);
     assert!(second.err.starts_with("error: another sweep is writing results/"), "{}", second.err);
@@ -197,8 +210,8 @@ fn concurrent_sweeps_cannot_share_a_journal() {
 #[cfg(unix)]
 #[test]
 fn an_interrupted_sweep_keeps_its_seeds_and_prints_the_resume_command() {
-    let dir = TestDir::new();
-    let child = spawn_until_rows(&dir, &SWEEP, 20);
+    let dir = setup();
+    let child = spawn_until_rows(&dir, &SWEEP);
     crate::cli::support::interrupt(&child);
     let output = child.wait_with_output().unwrap();
     assert_eq!(output.status.code(), Some(130));
@@ -207,7 +220,7 @@ fn an_interrupted_sweep_keeps_its_seeds_and_prints_the_resume_command() {
     let (notice, line) =
         output.trim().split_once("\nresume with: ").unwrap_or_else(|| panic!("{output}"));
     assert_eq!(notice, format!("interrupted; {} of 900 seeds saved", rows(&dir)));
-    assert_eq!(line, "rehearsal sweep raft.toml --seeds 0..900 --jobs 1 --resume");
+    assert_eq!(line, "rehearsal sweep echo.toml --bin node.exe --seeds 0..900 --jobs 1 --resume");
     let kept = rows(&dir);
     let words: Vec<&str> = line.split(' ').skip(1).collect();
     let output = dir.run(&words).exits(0);

@@ -2,6 +2,8 @@
 //! from memory. `NODE_BUG` selects a defect.
 
 use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::Write as _;
 use std::process::Command;
 
 use serde_json::{Value, json};
@@ -120,7 +122,8 @@ impl Node {
                 std::thread::park();
             },
             "forks" => {
-                let mut child = Command::new("sleep").arg("600").spawn().unwrap();
+                let script = r#"sleep 600 && touch "$NODE_SURVIVED""#;
+                let mut child = Command::new("/bin/sh").args(["-c", script]).spawn().unwrap();
                 eprintln!("pids {} {}", std::process::id(), child.id());
                 child.wait().unwrap();
             }
@@ -164,7 +167,22 @@ fn send(src: &Value, dest: &Value, body: &Value) {
     println!("{}", json!({ "src": src, "dest": dest, "body": body }));
 }
 
+/// Never responds if `NODE_STARTS` processes have started before this one. That stops the simulator
+/// at a known point. The file `NODE_COUNTER` grows by one byte per start.
+fn count_start() {
+    let (Ok(starts), Ok(counter)) = (std::env::var("NODE_STARTS"), std::env::var("NODE_COUNTER"))
+    else {
+        return;
+    };
+    let mut file = File::options().create(true).append(true).open(counter).unwrap();
+    file.write_all(b".").unwrap();
+    if file.metadata().unwrap().len() > starts.parse().unwrap() {
+        std::io::stdin().lines().for_each(drop);
+    }
+}
+
 fn main() {
+    count_start();
     let [bug, workload] =
         ["NODE_BUG", "NODE_WORKLOAD"].map(|name| std::env::var(name).unwrap_or_default());
     let mut node = Node { bug, workload, ..Node::default() };

@@ -30,13 +30,8 @@ fn check(
 ) {
     let number = |name: &str| std::env::var(name).ok().and_then(|text| text.parse::<u64>().ok());
     let cases = u32::try_from(number("PROPTEST_CASES").unwrap_or(512)).expect("fewer than 2^32");
-    let config = Config {
-        cases,
-        failure_persistence: None,
-        max_shrink_iters: 4096,
-        max_shrink_time: 60_000, // ms
-        ..Config::default()
-    };
+    let config =
+        Config { cases, failure_persistence: None, max_shrink_iters: 4096, ..Config::default() };
     let mut seed = [0; 32];
     seed[..8].copy_from_slice(&number("REHEARSAL_CASES_SEED").unwrap_or(0).to_le_bytes());
     let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &seed);

@@ -97,11 +97,17 @@ tried.add("filters");
 assert.ok(few.length > 0);
 // From the start: at its end a run has nothing to play.
 await page.click(".overview", { position: { x: 3, y: 9 } });
-await press("play");
-await page.waitForTimeout(300);
-assert.equal(await pressed("play"), "true");
-await press("play");
-assert.equal(await pressed("play"), "false");
+// The page pauses itself at its first step, so that a slow test cannot miss the end of the run.
+const states = await page.$eval("[data-does=play]:visible", async (button: HTMLElement) => {
+  const time = () => document.querySelector(".replay .told time")!.textContent;
+  const start = time();
+  button.click();
+  while (time() === start && button.ariaPressed === "true") await new Promise(requestAnimationFrame);
+  const playing = button.ariaPressed;
+  button.click();
+  return [playing, button.ariaPressed];
+});
+assert.deepEqual(states, ["true", "false"]);
 tried.add("play");
 await press("full");
 assert.equal(await page.$eval("#replay", (section) => Math.round(section.getBoundingClientRect().height)), 1000);

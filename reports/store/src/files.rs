@@ -117,7 +117,8 @@ fn temporary_path(path: &Path) -> PathBuf {
     path.with_file_name(format!(".file.tmp-{}", unique_suffix()))
 }
 
-fn unwritable_file(path: &Path, error: &io::Error) -> Failure {
+/// The error for a file that cannot be written.
+pub fn unwritable_file(path: &Path, error: &io::Error) -> Failure {
     let (why, help) = match error.kind() {
         ErrorKind::NotFound => ("its folder does not exist".to_owned(), "create the folder first"),
         _ => (text::describe_io_error(error), "choose another output path"),

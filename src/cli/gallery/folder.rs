@@ -6,6 +6,8 @@ use std::ffi::OsString;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use rehearsal_store::files::unwritable_file;
+
 use crate::cli::overwrite::Kind;
 use crate::cli::results::{display_path, put_file, write_file};
 use crate::cli::{Failure, console, interrupt, print};
@@ -92,6 +94,18 @@ impl Folder {
 
     pub(super) fn put(&self, file: &str, page: &str) -> Result<(), Failure> {
         put_file(&self.0.join(file), page)
+    }
+
+    /// Writes a page and calls `record`, without an interrupt between the two.
+    pub(super) fn put_and_record(
+        &self,
+        file: &str,
+        page: &str,
+        record: impl FnOnce(),
+    ) -> Result<(), Failure> {
+        let path = self.0.join(file);
+        interrupt::with_write_lock(|| write_file(&path, page.as_bytes()).map(|()| record()))
+            .map_err(|error| unwritable_file(&path, &error))
     }
 
     pub(super) fn put_index(&self, page: &str) -> Result<(), Failure> {

@@ -132,11 +132,10 @@ impl GalleryBuild {
     /// Writes a page, and records its index entry.
     pub(super) fn finish(&self, page: &Page, mut done: Finished) -> Result<(), Failure> {
         let text = std::mem::take(&mut done.text);
-        self.folder
-            .put(&page.file, &html::with_intro(&text, &self.intro(page, &done.show.ended)))?;
+        let text = html::with_intro(&text, &self.intro(page, &done.show.ended));
         let index = self.pages.iter().position(|one| std::ptr::eq(one, page));
-        self.finished()[index.expect("the page belongs to this gallery")] = Some(done);
-        Ok(())
+        let index = index.expect("the page belongs to this gallery");
+        self.folder.put_and_record(&page.file, &text, || self.finished()[index] = Some(done))
     }
 
     fn intro(&self, page: &Page, ended: &html::DemoOutcome) -> html::Intro {
