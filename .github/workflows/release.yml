@@ -1,4 +1,4 @@
-# Every `run` step is a script that `.ci/full-tier` also runs. See "Releasing" in CONTRIBUTING.md.
+# See "Releasing" in CONTRIBUTING.md.
 name: Release
 
 on:
@@ -19,8 +19,16 @@ jobs:
       - uses: actions/checkout@v6
       - run: .ci/release/check-tag "$GITHUB_REF_NAME"
 
-  program:
+  check:
     needs: tag
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v6
+      - run: sudo apt-get update && sudo apt-get install --yes haproxy nginx
+      - run: .ci/release/check
+
+  program:
+    needs: check
     strategy:
       fail-fast: false
       matrix:
@@ -41,7 +49,7 @@ jobs:
           if-no-files-found: error
 
   site:
-    needs: tag
+    needs: check
     runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v6

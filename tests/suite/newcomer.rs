@@ -64,7 +64,7 @@ fn apply(block: &[&str], file: &Path) {
 }
 
 #[test]
-#[ignore = "full tier"]
+#[ignore = "runs before a release"]
 fn the_testing_tutorial_works() {
     let page =
         std::fs::read_to_string(root().join("docs/tutorials/testing-a-protocol.md")).unwrap();

@@ -132,6 +132,7 @@ fn difference(line: &str) -> Option<(String, String)> {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_simulation_matches_the_recordings() {
     assert_eq!(RECORDINGS.lines().count(), 147);
     let differences: Vec<_> = RECORDINGS.lines().filter_map(difference).collect();
@@ -156,7 +157,7 @@ fn a_wrong_setting_does_not_match() {
 
 #[cfg(target_os = "linux")]
 #[test]
-#[ignore = "full tier"]
+#[ignore = "runs before a release"]
 fn the_simulation_matches_live_servers() {
     // A stalled machine or a rare random pick can spoil one recording, so record the differing
     // cases again. Only a difference that persists counts.
