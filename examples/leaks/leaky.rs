@@ -187,7 +187,8 @@ impl Leaky {
 
     /// Reads the nondeterministic value. It is below 2^60, so adding a count to it cannot overflow.
     fn leaked(&self, leak: Leak) -> u64 {
-        static COUNTER: AtomicU64 = AtomicU64::new(0);
+        // A first value of 0 would look like no leak, so a test would depend on those before it.
+        static COUNTER: AtomicU64 = AtomicU64::new(2);
         static CACHE: OnceLock<u64> = OnceLock::new();
         let number = match leak {
             Leak::Nothing => 0,

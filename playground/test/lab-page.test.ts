@@ -28,7 +28,7 @@ function isolation(labs: LabPage): void {
   test("opening the page or a shared program downloads no runtime and runs nothing", async () => {
     await labs.open("broadcast-lab", "python", "while True: pass");
     await labs.load(new URL(labs.page.url()).hash);
-    await sleep(500);
+    await labs.page.evaluate(() => new Promise((resolve) => requestIdleCallback(() => resolve(null))));
     assert.equal(await labs.text(".cm-content"), "while True: pass");
     assert.deepEqual(labs.requests.filter((path) => path.includes("/lab-")), []);
     assert.equal(await labs.page.$("iframe"), null);
@@ -47,8 +47,7 @@ function isolation(labs: LabPage): void {
     await labs.page.goto(`${labs.origin}/course/lab.css`);
     await labs.page.evaluate((script) => void new Worker(URL.createObjectURL(new Blob([script], { type: "text/javascript" }))), leaks(labs.origin));
     const expected = ["xhr", "socket", "events", "import", "fetch", "script"].map((name) => `/leak-${name}`);
-    for (let tries = 0; tries < 300 && !expected.every((path) => leaked().includes(path)); tries++) await sleep(100);
-    assert.deepEqual(expected.filter((path) => !leaked().includes(path)), []);
+    while (!expected.every((path) => leaked().includes(path))) await labs.nextRequest();
     await labs.load("");
   });
 
@@ -58,6 +57,7 @@ function isolation(labs: LabPage): void {
       await labs.open(lab, language, text);
       await labs.page.click("#check");
       await labs.page.waitForFunction(() => document.getElementById("status")!.textContent!.startsWith("Checking"));
+      // The sandbox gives no sign that the loop has begun. Cancel must also work before it has.
       await sleep(3000);
       assert.equal(await labs.press("#cancel"), "Cancelled");
       assert.equal(await labs.page.$("body > iframe"), null);
@@ -70,9 +70,7 @@ function isolation(labs: LabPage): void {
     await labs.run("loss");
     assert.match(await labs.text("#log"), /^ +\d\.\d{3} s {2}n\d {2}<b>7<\/b>$/);
     const report = await (await labs.page.$("#report iframe"))!.contentFrame();
-    const isDrawn = (): Promise<boolean> => report.evaluate(() => document.querySelector("#replay svg *") !== null);
-    for (let tries = 0; tries < 300 && !(await isDrawn()); tries++) await sleep(100);
-    assert.ok(await isDrawn(), "the replay runs in its frame");
+    assert.ok(await report.waitForSelector("#replay svg *"), "the replay runs in its frame");
   });
 }
 

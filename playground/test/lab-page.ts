@@ -61,6 +61,10 @@ export class LabPage {
     rmSync(this.folder, { recursive: true });
   }
 
+  async nextRequest(): Promise<void> {
+    await once(this.server, "request", { signal: AbortSignal.timeout(TIMEOUT_MS) });
+  }
+
   async load(hash: string): Promise<void> {
     await this.page.goto("about:blank");
     await this.page.goto(`${this.origin}/course/lab.html${hash}`);

@@ -156,6 +156,7 @@ mod tests {
 
     proptest! {
         #[test]
+        #[ignore = "full tier"]
         fn sorted_input_matches_recording_one_by_one(
             spans in proptest::collection::vec((0u32..64, 0u64..5_000), 0..200)
         ) {

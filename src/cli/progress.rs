@@ -250,6 +250,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "full tier"]
     fn a_progress_callback_does_not_change_the_run() {
         thread_local! { static LATEST: Cell<u64> = const { Cell::new(0) } }
         let text = "protocol = \"ping\"\nduration = \"2m\"\n[workload]\nrate = \"500/s\"\n\

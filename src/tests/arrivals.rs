@@ -36,6 +36,7 @@ fn operation_and_key(text: &str) -> String {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn points_with_the_same_workload_receive_the_same_calls() {
     let fault = "[[fault]]\nat = \"2s\"\ncrash = \"leader\"\n";
     let all = points(
@@ -59,6 +60,7 @@ fn points_with_the_same_workload_receive_the_same_calls() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn settings_that_change_the_arrivals_are_reported() {
     for (axis, reason) in [
         ("workload.rate=200/s,100/s", "the request rates or arrival processes differ"),

@@ -3,6 +3,7 @@
 use crate::cli::support::TestDir;
 
 #[test]
+#[ignore = "full tier"]
 fn an_alias_gives_the_same_run_as_the_name() {
     let dir = TestDir::new();
     let digest =

@@ -58,6 +58,7 @@ fn figure_8_shows_both_entries_and_the_commit() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_stale_read_shows_the_partition_and_both_operations() {
     let place = TestDir::new();
     place.write("stale.toml", STALE_READ);
@@ -102,6 +103,7 @@ fn a_stale_list_shows_the_replication_of_only_its_last_elements() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn causes_long_before_the_violation_are_stored() {
     assert_chain(
         &TestDir::new(),

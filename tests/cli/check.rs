@@ -138,6 +138,7 @@ fn errors_have_a_location_and_a_hint() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_history_of_a_run_is_exported_and_checked() {
     let dir = setup();
     dir.run(&["run", "raft.toml", "--history", "--seed", "2"]).exits(0);

@@ -52,6 +52,7 @@ fn samples() -> impl Iterator<Item = (&'static str, &'static str, u64)> {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_pass_needs_evidence() {
     for (model, operations, examined) in samples() {
         let (history, options) = (table(operations), format!("--model {model} --json"));
@@ -81,6 +82,7 @@ fn text_and_page_show_the_evidence() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn options_take_effect_or_are_refused() {
     for (model, operations, _) in samples() {
         let run = |option| check(table(operations), &format!("--model {model} {option}"));

@@ -58,6 +58,7 @@ fn store_folders_give_one_history_per_run() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn values_compare_by_content() {
     for (written, same, different) in [
         ("{:a 1, :b [{:c 2 :d 3}]}", "{:b [{:d 3 :c 2}], :a 1}", "{:b [{:d 2 :c 3}], :a 1}"),
@@ -116,6 +117,7 @@ fn encodings_do_not_change_the_verdict() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn invalid_histories_name_the_cause() {
     let good = json("1", "1");
     for (history, message) in [

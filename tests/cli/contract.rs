@@ -126,6 +126,7 @@ fn a_passing_run_has_every_field_in_order() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn message_and_operation_counters_are_consistent() {
     let json = TestDir::new().run(&["run", "raft/leader-crash", "--json"]).exits(0).json();
     let m = &json["messages"];
@@ -144,6 +145,7 @@ fn message_and_operation_counters_are_consistent() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn violations_have_their_fields_and_kinds() {
     let dir = TestDir::new();
     let output = dir.run(&["run", "ping.toml", "--bug", "stale-answer", "--json"]).exits(1);
@@ -183,6 +185,7 @@ fn a_missing_scenario_prints_no_json() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_sweep_has_every_field_in_order() {
     let dir = TestDir::new();
     let args = ["sweep", "ping.toml", "--seeds", "0..21", "--json", "--bug", "stale-answer"];

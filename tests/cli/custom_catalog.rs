@@ -42,6 +42,7 @@ fn a_protocol_panic_is_reported_as_a_violation() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_sweep_continues_after_a_panic() {
     let sweep = |jobs: &str| {
         let dir = setup();
@@ -73,6 +74,7 @@ fn a_panic_in_a_script_is_recorded_in_its_output() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn other_subcommands_use_the_custom_catalog() {
     let dir = setup();
     let listed = run(&dir, &["list", "protocols"]).exits(0).out;

@@ -5,6 +5,7 @@ use std::fs;
 use crate::cli::support::TestDir;
 
 #[test]
+#[ignore = "full tier"]
 fn a_file_gives_the_same_run_as_its_samples() {
     let dir = TestDir::new();
     let digest = |scenario: &str, setting: &str, value: &str| {
@@ -45,6 +46,7 @@ fn a_file_gives_the_same_run_as_its_samples() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn results_and_minimal_scenarios_do_not_need_the_file() {
     let dir = TestDir::new();
     let scenario = "protocol = 'ping'\nduration = '2s'\nworkload.rate = '100/s'\n\

@@ -25,6 +25,7 @@ fn run(args: &[&str], code: i32, headline: &str) -> String {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_job_without_results_is_inconclusive() {
     run(&[&case("job-hangs")], 3, "the job did not finish");
     run(&[&case("job-fails")], 3, "the job failed");
@@ -49,6 +50,7 @@ fn losses_and_expected_violations_qualify_a_pass() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn requests_that_fail_are_an_outage() {
     let text = run(&[&case("all-requests-fail")], 1, "unavailable_at_most violated");
     assert!(text.contains("measured 14.904s · examined 399 operations"), "{text}");
@@ -73,6 +75,7 @@ fn json_has_the_evidence_apart_from_the_metrics() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn many_runs_report_their_warnings() {
     let (dir, scenario) = (TestDir::new(), case("ended-and-idle"));
     for args in [["sweep", "--seeds", "0..2"], ["run", "--matrix", "duration=40s,41s"]] {
@@ -90,6 +93,7 @@ fn a_script_without_commands_is_inconclusive() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_swarm_needs_evidence_in_some_seed() {
     // Each seed selects a balancing policy. `turns_are_even` applies only to round robin, so some
     // seeds do not exercise it.

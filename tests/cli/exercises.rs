@@ -152,6 +152,7 @@ fn misgraded(task: &Task, answer: &Value, expected: RunVerdict) -> Option<String
 }
 
 #[test]
+#[ignore = "full tier"]
 fn right_answers_pass_and_wrong_answers_fail_for_every_student() {
     let more = fs::read_to_string(repository().join("tests/cases/answers/more.toml")).unwrap();
     let more = Value::Object(exercise::answers(&more).unwrap());
@@ -182,6 +183,7 @@ fn no_bundled_grade_depends_on_the_student() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn an_untouched_handout_fails_every_task() {
     let dir = TestDir::new();
     for Exercise { name, .. } in exercises() {

@@ -17,6 +17,7 @@ fn assert_found(dir: &TestDir, command: &str, settings: &str, property: &str) {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn planted_paxos_bugs_are_found_and_replayed() {
     let (dir, small) = (TestDir::new(), format!("{PAXOS} --set cluster.acceptors=2"));
     for (settings, property) in [
@@ -45,6 +46,7 @@ fn planted_paxos_bugs_are_found_and_replayed() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn other_protocols_are_checked() {
     let (dir, command) = (TestDir::new(), "explore small.toml --strategy exhaustive --seed 7");
     dir.write(

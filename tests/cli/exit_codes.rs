@@ -41,6 +41,7 @@ fn a_usage_error_exits_with_2() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn an_inconclusive_run_exits_with_3() {
     let dir = TestDir::new();
     let output = dir.run(&["run", "raft.toml", "--check-budget", "1"]).exits(3);
@@ -59,6 +60,7 @@ fn an_inconclusive_run_exits_with_3() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_violation_takes_precedence_over_an_inconclusive_check() {
     let dir = TestDir::new();
     let text = dir.read("raft.toml") + "\n[[expect]]\np99_at_most = \"1ns\"\n";

@@ -6,6 +6,7 @@ use rehearsal::scenarios::{Request, load};
 use crate::cli::support::TestDir;
 
 #[test]
+#[ignore = "full tier"]
 fn a_counterexample_reproduces_and_shrinks() {
     let dir = TestDir::new();
     let command = "explore work-queue/explore --bug take-not-logged --json";
@@ -26,6 +27,7 @@ fn a_counterexample_reproduces_and_shrinks() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_result_depends_on_the_seed_but_not_on_threads() {
     let search = |flags| {
         TestDir::new()
@@ -40,6 +42,7 @@ fn the_result_depends_on_the_seed_but_not_on_threads() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_search_without_evidence_is_inconclusive() {
     let dir = TestDir::new();
     dir.write("idle.toml", "protocol = \"ping\"\nduration = \"1s\"\ncluster.clients = 0\n");
@@ -99,6 +102,7 @@ fn only_the_permitted_fault_families_are_injected() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_scenario_may_have_tables_of_other_protocols() {
     TestDir::new().run_line("explore consensus/failover --point 1 --runs 2").exits(0);
 }
@@ -126,6 +130,7 @@ fn hunt_compares_guided_search_with_the_swarm() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn hunt_does_not_credit_an_unrelated_violation() {
     let dir = TestDir::new();
     dir.write(
@@ -162,6 +167,7 @@ fn figure_8_is_found_without_a_script() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn correct_runs_raise_no_false_alarm() {
     let dir = TestDir::new();
     // With this seed, a node crashes after it writes an event and before it reports the event.

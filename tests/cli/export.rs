@@ -13,6 +13,7 @@ fn contents(dir: &TestDir, folder: &str) -> Vec<(String, String)> {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn stored_results_export_the_same_plots_as_the_command() {
     for (command, plot) in [
         ("run raft.toml", "latency"),
@@ -76,6 +77,7 @@ fn missing_or_invalid_stored_plots_are_refused() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn sweeping_and_running_a_matrix_agree() {
     let dir = TestDir::new();
     dir.run_line(&format!("run {MATRIX} --export run")).exits(0);
@@ -94,6 +96,7 @@ fn sweeping_and_running_a_matrix_agree() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_failing_point_fails_the_sweep_and_can_be_reproduced() {
     let dir = TestDir::new();
     dir.write(
@@ -120,6 +123,7 @@ fn a_failing_point_fails_the_sweep_and_can_be_reproduced() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn pages_show_the_key_figures_of_the_protocol() {
     let dir = TestDir::new();
     for command in ["run raft.toml", "sweep raft.toml --seeds 0"] {

@@ -13,6 +13,7 @@ fn setup() -> TestDir {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn numeric_flags_handle_extreme_values() {
     let dir = setup();
     for line in [
@@ -51,6 +52,7 @@ fn a_huge_seed_range_needs_a_stop_condition() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn an_option_without_effect_is_reported() {
     let dir = setup();
     for (line, option) in [
@@ -85,6 +87,7 @@ fn an_experiment_that_measured_nothing_does_not_pass() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn list_prints_the_same_items_as_json() {
     let dir = TestDir::new();
     let lists = "scenarios demos exercises protocols properties bugs probes commands models formats checkers";

@@ -61,6 +61,7 @@ fn links(page: &str) -> BTreeSet<&str> {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_gallery_is_a_self_contained_folder() {
     let dir = setup();
     let output = small(&dir, &[]).exits(0);
@@ -103,6 +104,7 @@ fn the_gallery_is_a_self_contained_folder() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_contents_have_a_title_and_a_thumbnail_for_each_demo() {
     let dir = setup();
     small(&dir, &[]).exits(0);
@@ -125,6 +127,7 @@ fn a_violation_that_the_scenario_expects_is_not_shown_as_a_pass() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn pages_do_not_depend_on_the_thread_count() {
     let dir = setup();
     small(&dir, &["--jobs", "1"]).exits(0);
@@ -137,6 +140,7 @@ fn pages_do_not_depend_on_the_thread_count() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn existing_files_are_preserved() {
     let dir = setup();
     dir.write("pages/notes.txt", "mine");

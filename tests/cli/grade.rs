@@ -27,6 +27,7 @@ fn reproduce(dir: &TestDir, task: &Value) -> Value {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_counterexample_keeps_the_answer_and_the_conditions() {
     let dir = TestDir::new();
     dir.write("s1.toml", r#"timeouts."raft.election_timeout" = "500ms""#);
@@ -47,6 +48,7 @@ fn a_counterexample_keeps_the_answer_and_the_conditions() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn an_invalid_line_fails_only_its_own_task() {
     let dir = TestDir::new();
     let right = solution("raft");
@@ -74,6 +76,7 @@ fn an_invalid_line_fails_only_its_own_task() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_layout_of_right_answers_does_not_matter() {
     let dir = TestDir::new();
     let right = solution("quorums");
@@ -110,6 +113,7 @@ fn feedback_on_an_invalid_answer_gives_away_no_solution() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_warning_about_a_timeout_names_the_setting() {
     let dir = TestDir::new();
     dir.run_line("exercise raft --out s1").exits(0);
@@ -121,6 +125,7 @@ fn a_warning_about_a_timeout_names_the_setting() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn an_answer_cannot_weaken_the_scenario() {
     let dir = TestDir::new();
     for (answer, why) in [
@@ -166,6 +171,7 @@ fn an_answer_cannot_weaken_the_scenario() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn shared_seeds_depend_only_on_the_secret() {
     let dir = TestDir::new();
     dir.write("s1.toml", "timeouts = {}");
@@ -181,6 +187,7 @@ fn shared_seeds_depend_only_on_the_secret() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn an_individual_task_keeps_the_seed_of_its_handout() {
     let dir = TestDir::new();
     dir.write(
@@ -201,6 +208,7 @@ fn an_individual_task_keeps_the_seed_of_its_handout() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_class_is_reported_in_every_format_and_nothing_is_overwritten() {
     let dir = TestDir::new();
     dir.run_line("exercise quorums --out class/s1").exits(0);
@@ -222,6 +230,7 @@ fn a_class_is_reported_in_every_format_and_nothing_is_overwritten() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_class_is_not_mistaken_for_one_submission() {
     let dir = TestDir::new();
     fs::create_dir(dir.path("class")).unwrap();

@@ -14,6 +14,7 @@ fn summary(report: &Value) -> Value {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn moved_and_renamed_answers_are_found_and_stray_files_are_listed() {
     let dir = TestDir::new();
     let blackboard = "HW1_jdoe_attempt_2025-01-15-10-30-00";
@@ -161,6 +162,7 @@ fn a_blank_handout_is_a_zero_only_without_other_work() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn students_in_a_section_folder_are_not_merged() {
     let dir = TestDir::new();
     for file in
@@ -189,6 +191,7 @@ fn students_in_a_section_folder_are_not_merged() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn every_student_has_a_row_whatever_the_name() {
     let dir = TestDir::new();
     let students = ["node_modules", "results", "s1", "scenarios", "target", "venv"];
@@ -205,6 +208,7 @@ fn every_student_has_a_row_whatever_the_name() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_output_of_tools_is_not_a_student() {
     let dir = TestDir::new();
     dir.write("class/s1.toml", solution("quorums").replace("40ms", "1ms"));
@@ -217,6 +221,7 @@ fn the_output_of_tools_is_not_a_student() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn an_attachment_does_not_change_the_id() {
     let dir = TestDir::new();
     dir.write("class/leeann_123_456_answers.toml", solution("quorums"));

@@ -23,6 +23,7 @@ fn rows(json: &Value) -> &Vec<Value> {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_bug_is_found_and_described() {
     let dir = TestDir::new();
     let args = ["hunt", "stale-answer", "take-not-logged", "--seeds", "0..12"];
@@ -40,6 +41,7 @@ fn a_bug_is_found_and_described() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_output_does_not_depend_on_the_thread_count() {
     let dir = TestDir::new();
     for how in ["--no-shrink", "--until-found"] {
@@ -53,6 +55,7 @@ fn the_output_does_not_depend_on_the_thread_count() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn until_found_stops_at_the_lowest_failing_seed() {
     let dir = TestDir::new();
     let hunt = |how: &[&str]| {
@@ -119,6 +122,7 @@ fn usage_errors_are_reported() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn an_unrelated_failure_does_not_count_as_a_detection() {
     let dir = TestDir::new();
     // With every message lost, no operation succeeds. The run fails and executes the bug's code,

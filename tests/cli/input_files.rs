@@ -13,6 +13,7 @@ fn utf16(text: &str) -> Vec<u8> {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn every_input_can_be_utf16_and_has_a_size_limit() {
     let dir = TestDir::new();
     dir.run(&["sweep", "ping.toml", "--seeds", "0..2"]).exits(0);

@@ -33,6 +33,7 @@ fn all_after_label<'t>(label: &str, text: &'t str) -> Vec<&'t str> {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn every_leak_is_caught_by_run_twice() {
     let dir = setup();
     for leak in LEAKS {
@@ -129,6 +130,7 @@ fn a_panic_in_only_one_run_is_a_divergence() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_protocol_without_leaks_raises_no_false_alarm() {
     let dir = setup();
     for into in ["contents", "digest", "delay", "metric", "rank", "panic"] {

@@ -23,6 +23,7 @@ fn test(solution: &str, options: &str) -> Value {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn each_challenge_is_the_test_with_its_published_options() {
     let large = "--node-count 25 --rate 100 --latency 100";
     let kafka = "--concurrency 2n --rate 1000 --node-count";
@@ -58,6 +59,7 @@ fn each_challenge_is_the_test_with_its_published_options() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_printed_command_repeats_a_test_pasted_with_an_en_dash() {
     let dir = TestDir::new();
     let line = "test -w broadcast --time-limit 5 --rate 20 \u{2013}-nemesis partition \
@@ -106,6 +108,7 @@ fn latency_spares_clients_and_service_traffic_counts() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn final_polls_reach_every_key_that_was_replaced() {
     let line = "maelstrom test -w kafka --node-count 2 --time-limit 2 --rate 200 \
                 --max-writes-per-key 1 --json";
@@ -116,6 +119,7 @@ fn final_polls_reach_every_key_that_was_replaced() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_challenge_fails_without_storage_although_keys_are_replaced() {
     let dir = TestDir::new();
     for (solution, line, message) in [
@@ -137,6 +141,7 @@ fn a_challenge_fails_if_updates_stop_being_acknowledged() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn clients_wait_for_their_replies() {
     let options = "--node-count 2 --time-limit 2 --latency 100 --rate 1000 --concurrency";
     let called = |clients: u64| {
@@ -149,6 +154,7 @@ fn clients_wait_for_their_replies() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn random_partitions_take_every_shape_and_shrink() {
     let dir = TestDir::new();
     let line = "maelstrom test -w g-set --node-count 7 --time-limit 4 --nemesis partition \
@@ -167,6 +173,7 @@ fn random_partitions_take_every_shape_and_shrink() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn results_name_nodes_as_programs_do_and_keep_their_stderr() {
     let dir = TestDir::new();
     let digests = ["n0", "n2"].map(|name| {

@@ -64,6 +64,7 @@ fn a_step_occurs_only_if_its_event_and_state_do() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn invalid_steps_and_requests_are_rejected() {
     let dir = TestDir::new();
     let step = |keys: &str| format!("{RAFT}[[step]]\nsay = \"x\"\n{keys}\n");
@@ -133,6 +134,7 @@ fn every_kind_of_report_starts_with_the_description_and_the_bug() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn an_expected_violation_of_a_history_has_its_time() {
     let dir = TestDir::new();
     dir.run(&["run", "cassandra/cap", "--point", "2"]).exits(0);
@@ -142,6 +144,7 @@ fn an_expected_violation_of_a_history_has_its_time() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn every_step_of_the_course_occurs_and_every_link_resolves() {
     let dir = TestDir::new();
     let run = dir.run(&["gallery", "--course", "--out", "course"]).exits(0);

@@ -16,6 +16,7 @@ fn the_help_groups_the_subcommands_with_the_everyday_ones_first() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn list_has_an_overview_and_a_filter() {
     let dir = TestDir::new();
     let overview = dir.run_line("list").exits(0).out;
@@ -41,6 +42,7 @@ fn list_has_an_overview_and_a_filter() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn every_demo_topic_and_exercise_gets_a_hint_in_place_of_a_scenario() {
     let assert_hint = |name: &str, hint: String| {
         let error = load_all(&Request::of(name), CATALOG).unwrap_err().to_string();
@@ -66,6 +68,7 @@ fn every_demo_topic_and_exercise_gets_a_hint_in_place_of_a_scenario() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn every_bug_is_suggested_for_a_partial_or_misspelt_name() {
     for entry in CATALOG {
         let (text, bugs) = (PING.replace("\"ping\"", &format!("{:?}", entry.name)), (entry.bugs)());

@@ -223,6 +223,7 @@ fn adding_zero_does_not_count_as_evidence() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_failure_names_the_defect() {
     for (workload, variant, flags, text) in [
         ("kafka", "drops-records", "", "but a final poll from offset 1 returned nothing"),
@@ -258,12 +259,14 @@ fn a_failure_names_the_defect() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_stale_read_of_seq_kv_fails() {
     let line = "sweep maelstrom/g-counter --seeds 0..10 --no-shrink";
     assert!(run("g-counter", "stale-seq-kv", line).exits(1).out.contains("did not converge"));
 }
 
 #[test]
+#[ignore = "full tier"]
 fn unfinished_final_polls_are_inconclusive() {
     let line = "run maelstrom/kafka --no-trace --set workload.rate=100/s --set network.latency=15ms \
                 --set workload.keys=1 --set maelstrom.recovery=1s";
@@ -272,6 +275,7 @@ fn unfinished_final_polls_are_inconclusive() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn partitions_recur_vary_and_outlast_the_requests() {
     let dir = TestDir::new();
     let program = Program::new(install(&dir, "g-set", "right")).unwrap();

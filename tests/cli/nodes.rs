@@ -33,6 +33,7 @@ fn violates(bug: &str, workload: &str, property: &str, text: &str) -> Value {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_single_copy_passes_every_workload_without_faults() {
     assert_eq!(PROGRAMS.len(), 10);
     for name in PROGRAMS.iter().map(|one| one.name) {
@@ -43,6 +44,7 @@ fn a_single_copy_passes_every_workload_without_faults() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn traces_have_no_debug_notation() {
     for name in PROGRAMS.iter().map(|one| one.name) {
         let line = format!("trace {name} --format jsonl --set fault=[] --set duration=2s");
@@ -55,6 +57,7 @@ fn traces_have_no_debug_notation() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_starter_runs_with_a_program() {
     let dir = TestDir::new();
     assert!(dir.run_line("new maelstrom --out lin-kv.toml").exits(0).out.contains("--bin"));
@@ -64,6 +67,7 @@ fn the_starter_runs_with_a_program() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn every_workload_rejects_a_wrong_node() {
     violates("unreplicated", "lin-kv", "linearizable", "");
     for (bug, workload, text) in [
@@ -84,6 +88,7 @@ fn every_workload_rejects_a_wrong_node() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_run_without_evidence_is_inconclusive() {
     let dir = TestDir::new();
     let output = run(&dir, "read-only", "run maelstrom/lin-kv --no-trace --set fault=[]").exits(3);
@@ -94,6 +99,7 @@ fn a_run_without_evidence_is_inconclusive() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn only_stored_state_survives_a_crash() {
     let crash =
         r#"unique-ids --set expect=[] --set 'fault=[{at="2s",crash="n1",restart_after="1s"}]'"#;
@@ -102,6 +108,7 @@ fn only_stored_state_survives_a_crash() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_misbehaving_process_is_reported_with_its_stderr() {
     for (bug, property, text) in [
         ("exits", "node_alive", "n0 exited with code 7"),
@@ -153,6 +160,7 @@ fn no_process_outlives_a_hang_or_a_killed_simulator() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn runs_repeat_unless_the_program_differs() {
     let dir = TestDir::new();
     let digest = |seed| {
@@ -179,6 +187,7 @@ fn a_real_time_run_is_marked_and_not_repeated() {
 
 #[test]
 #[cfg(unix)]
+#[ignore = "full tier"]
 fn a_run_that_lagged_fails_only_if_it_violated_safety() {
     let dir = TestDir::new();
     let line = "run maelstrom/echo --no-trace --set duration=2s";
@@ -196,6 +205,7 @@ fn a_run_that_lagged_fails_only_if_it_violated_safety() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn printed_commands_name_the_program() {
     let (dir, bug) = (TestDir::new(), "unreplicated");
     for (command, label) in [
@@ -215,6 +225,7 @@ fn printed_commands_name_the_program() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn only_the_command_line_names_a_program() {
     let dir = TestDir::new();
     run(&dir, "", "sweep maelstrom/echo --seeds 0..2 --shard 1/1 --out shard").exits(0);
@@ -247,6 +258,7 @@ fn a_binding_applies_only_to_its_thread_and_scope() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn an_error_reply_is_shown() {
     let output = run(&TestDir::new(), "read-only", "run maelstrom/lin-kv --no-trace");
     assert!(output.out.contains("a node returned error 10 (no text)"), "{}", output.out);

@@ -18,6 +18,7 @@ fn run(dir: &TestDir, browser: &str, line: &str) -> (CommandOutput, Vec<String>)
 }
 
 #[test]
+#[ignore = "full tier"]
 fn every_page_can_be_opened() {
     let dir = TestDir::new();
     for line in [

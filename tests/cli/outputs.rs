@@ -38,6 +38,7 @@ const WRITERS: [&[&str]; 4] = [
 ];
 
 #[test]
+#[ignore = "full tier"]
 fn a_symlink_is_kept_and_its_target_is_replaced() {
     for args in WRITERS {
         let dir = setup();
@@ -54,6 +55,7 @@ fn a_symlink_is_kept_and_its_target_is_replaced() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_named_pipe_receives_the_output() {
     let dir = setup();
     dir.run(&["run", "ping.toml"]).exits(0);

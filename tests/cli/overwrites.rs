@@ -51,6 +51,7 @@ fn refused(dir: &TestDir, line: &str, file: &str, reason: &str) {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn user_files_are_not_replaced() {
     let dir = setup();
     for text in USER_FILES {
@@ -63,6 +64,7 @@ fn user_files_are_not_replaced() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn an_output_replaces_only_its_own_kind() {
     let dir = setup();
     for line in WRITERS {
@@ -104,6 +106,7 @@ fn two_outputs_cannot_share_a_path() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn every_file_in_an_output_folder_is_protected() {
     for line in [
         "run t/bug.toml --history --json",

@@ -6,6 +6,7 @@ use std::process::Stdio;
 use crate::cli::support::{CommandOutput, TestDir};
 
 #[test]
+#[ignore = "full tier"]
 fn a_closed_stdout_is_not_an_error() {
     let dir = TestDir::new();
     let cases: [(&[&str], i32); 9] = [

@@ -44,6 +44,7 @@ pub(crate) fn column(csv: &str, heading: &str) -> Vec<f64> {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn throughput_by_load_covers_the_active_period() {
     let dir = with_balancer();
     for (command, period) in [("run", "stop=2.01s"), ("run", "start=2s"), ("sweep", "stop=2s")] {
@@ -66,6 +67,7 @@ fn throughput_by_load_covers_the_active_period() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn operation_measures_are_omitted_without_operations() {
     let dir = with_job();
     let out = dir.run_line("sweep job.toml --seeds 0..2 --verbose").exits(0).out;
@@ -77,6 +79,7 @@ fn operation_measures_are_omitted_without_operations() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_final_throughput_peak_comes_from_buffering() {
     let dir = with_job();
     for (timeout, has_peak) in [("100ms", true), ("0s", false)] {
@@ -150,6 +153,7 @@ fn an_even_load_has_a_ratio_of_one() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn slight_backpressure_does_not_fill_its_lane() {
     let dir = with_job();
     dir.run_line("run job.toml --export out --set dataflow.buffer_timeout=0s").exits(0);

@@ -144,6 +144,7 @@ fn a_counterexample_reproduces_its_violation() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_sweep_serves_as_a_baseline() {
     let dir = TestDir::new();
     dir.write("old.json", fs::read(fixture(SWEEP)).unwrap());
@@ -158,6 +159,7 @@ fn a_sweep_serves_as_a_baseline() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn flags_are_accepted() {
     let dir = TestDir::new();
     let accepts = |subcommand: &str, flag: &str| {

@@ -78,6 +78,7 @@ fn until_finds_events_and_why_explains_them() {
 /// The state of a crashed node must be marked as stale, because it may still show the node as
 /// leader.
 #[test]
+#[ignore = "full tier"]
 fn the_state_of_a_crashed_node_is_marked_as_down() {
     let dir = TestDir::new();
     let lines = "until n2 crashes\nuntil 6s\nstate n2\nstate n3\nuntil n2 boots\nstate n2\n";

@@ -23,6 +23,7 @@ fn refused(dir: &TestDir, args: &[&str], what: &str) -> CommandOutput {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_regenerated_page_is_byte_identical() {
     let dir = TestDir::new();
     dir.run(&["run", "ping.toml"]).exits(0);
@@ -114,6 +115,7 @@ fn an_index_links_every_result_and_lists_failures_first() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn an_index_does_not_depend_on_the_location_of_its_folder() {
     let dir = with_results();
     dir.run(&["report", "results"]).exits(0);

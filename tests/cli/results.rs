@@ -80,6 +80,7 @@ fn a_repeated_run_keeps_user_files_in_its_folder() {
 /// Two runs that differ only in their expectations have the same digest, but must not share a
 /// folder.
 #[test]
+#[ignore = "full tier"]
 fn runs_with_different_expectations_get_separate_folders() {
     let dir = TestDir::new();
     let failing = ["ping.toml", "--set", "expect=[{ p99_at_most = \"1ns\" }]"];
@@ -111,6 +112,7 @@ fn the_printed_json_equals_the_stored_file() {
 
 #[cfg(unix)]
 #[test]
+#[ignore = "full tier"]
 fn no_scenario_name_escapes_the_results_folder() {
     let names =
         ["a b.toml", "straße.toml", "...toml", "-x.toml", "topic/..x.toml", "it's\nodd$(x).toml"];
@@ -149,6 +151,7 @@ fn control_characters_in_a_title_are_escaped() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn concurrent_runs_do_not_interfere() {
     let dir = TestDir::new();
     for _ in 0..4 {

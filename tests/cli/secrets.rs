@@ -60,6 +60,7 @@ fn stored(dir: &TestDir) -> Vec<(String, String)> {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn no_subcommand_prints_or_stores_a_secret() {
     let dir = setup();
     let set = "--set kafka.producer.sasl.password=hunter2-set \

@@ -31,6 +31,7 @@ fn without_host(value: Value) -> Value {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn merged_shards_equal_the_whole_sweep() {
     for (options, shards, exit) in [
         ("ping.toml --seeds 3..45 --set duration=100ms", "1/2 2/3 3/3 4/4", 0),
@@ -70,6 +71,7 @@ fn merging_needs_no_scenario_files() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn missing_seeds_are_named_until_their_shards_are_resumed() {
     let dir = TestDir::new();
     run(&dir, &format!("{SWEEP} --shard 1/3 --out a")).exits(0);
@@ -103,6 +105,7 @@ fn assert_refused(dir: &TestDir, line: &str, cause: &str) {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn foreign_shards_are_refused_with_the_cause() {
     let dir = TestDir::new();
     run(&dir, &format!("{SWEEP} --shard 1/2 --out a")).exits(0);

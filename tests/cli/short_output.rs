@@ -13,6 +13,7 @@ fn assert_short(out: &str) {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn details_are_shown_only_with_verbose() {
     let dir = TestDir::new();
     let matrix = "ping.toml --set duration=100ms --matrix cluster.clients=1..30 --seeds 0";
@@ -47,6 +48,7 @@ fn every_bundled_scenario_has_a_short_output() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn every_failed_expectation_seed_and_point_is_named() {
     let dir = TestDir::new();
     let json = dir.run_line(&format!("run {FIGURE_8} --json")).exits(1).json();
@@ -77,6 +79,7 @@ fn every_failed_expectation_seed_and_point_is_named() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_violation_is_shown_before_inconclusive_runs() {
     let dir = TestDir::new();
     let swarm = "sweep raft/swarm --seeds 80..94 --bug ack-before-sync --no-shrink --failures 1";
@@ -134,6 +137,7 @@ fn the_heading_names_the_overrides() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn json_has_the_warnings_about_the_scenario() {
     let dir = TestDir::new();
     for command in ["run", "run --matrix network.loss=0 --seed 1", "sweep --seeds 0"] {

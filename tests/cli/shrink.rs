@@ -31,6 +31,7 @@ fn without_fault(text: &str, index: usize) -> String {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_shrunk_scenario_fails_and_needs_every_fault() {
     let dir = TestDir::new();
     let output = shrink(&dir, &["--out", "small.toml"]);
@@ -55,6 +56,7 @@ fn the_shrunk_scenario_fails_and_needs_every_fault() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn shrinking_is_deterministic() {
     let dir = TestDir::new();
     let (one, two) = (shrink(&dir, &["--out", "one.toml"]), shrink(&dir, &["--out", "two.toml"]));
@@ -68,6 +70,7 @@ fn shrinking_is_deterministic() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_output_has_an_explanation_and_working_commands() {
     let dir = TestDir::new();
     let args = [&["shrink"], &FAILING_RUN[..]].concat();
@@ -181,6 +184,7 @@ fn an_interrupt_saves_the_smallest_scenario_so_far() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_sweep_shrinks_its_first_failures() {
     let dir = TestDir::new();
     let sweep = |jobs: &str, more: &[&str]| {

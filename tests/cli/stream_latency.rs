@@ -3,6 +3,7 @@
 use crate::cli::plots::{column, with_job};
 
 #[test]
+#[ignore = "full tier"]
 fn latency_follows_the_checkpoint_interval_in_every_command() {
     let dir = with_job();
     let job = dir.read("job.toml").replace("[dataflow]", "[dataflow]\nbuffer_timeout = \"20ms\"");

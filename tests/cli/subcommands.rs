@@ -6,6 +6,7 @@ use serde_json::Value;
 use crate::cli::support::{CommandOutput, TestDir, repository};
 
 #[test]
+#[ignore = "full tier"]
 fn a_sweep_prints_the_same_with_any_number_of_threads() {
     for (args, code) in [(vec![], 0), (vec!["--bug", "stale-answer"], 1), (vec!["--json"], 0)] {
         let sweep = |jobs: &str| {
@@ -23,6 +24,7 @@ fn a_sweep_prints_the_same_with_any_number_of_threads() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_seed_gives_the_same_run_in_a_sweep_and_alone() {
     let dir = TestDir::new();
     let swept = dir.run(&["sweep", "raft.toml", "--seeds", "9", "--json", "--check-budget", "1"]);
@@ -58,6 +60,7 @@ fn everything_can_be_listed() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_starter_runs_and_passes() {
     let dir = TestDir::new();
     let protocols = dir.run(&["list", "protocols"]).exits(0).out;
@@ -134,6 +137,7 @@ fn a_refused_script_command_is_part_of_the_recorded_output() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn bundled_scenarios_run_anywhere_and_equal_their_files() {
     let dir = TestDir::new();
     let digest = |output: CommandOutput| output.exits(0).json()["digest"].clone();
@@ -170,6 +174,7 @@ fn an_override_replaces_a_missing_arrivals_file() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_pipeline_starter_is_inconclusive_without_a_network() {
     let dir = TestDir::new();
     dir.run_line("new pipeline --out p.toml").exits(0);

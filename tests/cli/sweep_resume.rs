@@ -71,6 +71,7 @@ fn spawn_until_rows(dir: &TestDir, args: &[&str]) -> Child {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_killed_sweep_resumes_with_the_same_output() {
     let dir = setup();
     let resumed = |jobs| [&SWEEP[..7], &[jobs, "--resume"]].concat();
@@ -106,6 +107,7 @@ fn resumed_seeds(output: &str) -> usize {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn seeds_with_truncated_or_corrupt_rows_are_rerun() {
     let dir = TestDir::new();
     let args = ["sweep", "ping.toml", "--seeds", "0..25", "--bug", "stale-answer"];
@@ -141,6 +143,7 @@ fn seeds_with_truncated_or_corrupt_rows_are_rerun() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn different_settings_use_a_separate_journal() {
     let dir = TestDir::new();
     dir.run(&["sweep", "ping.toml", "--seeds", "0..8"]).exits(0);
@@ -163,6 +166,7 @@ fn different_settings_use_a_separate_journal() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn results_from_an_overlapping_seed_range_are_reused() {
     let sweep = |dir: &TestDir, seeds: &str| {
         dir.run(&["sweep", "ping.toml", "--seeds", seeds, "--resume"]).exits(0)
@@ -195,6 +199,7 @@ fn without_resume_the_journal_is_discarded_with_a_notice() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn concurrent_sweeps_cannot_share_a_journal() {
     let dir = setup();
     let mut first = spawn_until_rows(&dir, &SWEEP);
@@ -209,6 +214,7 @@ fn concurrent_sweeps_cannot_share_a_journal() {
 
 #[cfg(unix)]
 #[test]
+#[ignore = "full tier"]
 fn an_interrupted_sweep_keeps_its_seeds_and_prints_the_resume_command() {
     let dir = setup();
     let child = spawn_until_rows(&dir, &SWEEP);

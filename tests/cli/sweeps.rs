@@ -41,6 +41,7 @@ fn xml(text: &str) -> Vec<(String, Vec<(String, String)>)> {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn everything_written_is_the_same_with_any_number_of_threads() {
     let sweep = |jobs: &str| {
         let dir = TestDir::new();
@@ -69,6 +70,7 @@ fn everything_written_is_the_same_with_any_number_of_threads() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_statistics_match_the_individual_runs() {
     let dir = TestDir::new();
     let swept = dir.run(&["sweep", "raft.toml", "--seeds", "3..10", "--json"]).exits(0).json();
@@ -129,6 +131,7 @@ fn probes_are_metrics_and_unhit_ones_are_marked() {
 /// Random faults must reach every coverage probe in Raft. If the generator changes and these seeds
 /// miss a probe, choose other seeds.
 #[test]
+#[ignore = "full tier"]
 fn every_probe_of_raft_can_be_hit() {
     let dir = TestDir::new();
     let mut hits = std::collections::BTreeMap::new();
@@ -159,6 +162,7 @@ fn probe_and_metric_names_are_unique() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn fail_fast_stops_at_the_lowest_failing_seed() {
     let sweep = |args: &[&str]| {
         let dir = TestDir::new();
@@ -187,6 +191,7 @@ fn fail_fast_stops_at_the_lowest_failing_seed() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn junit_reports_every_failure_and_every_seed() {
     let dir = TestDir::new();
     write_bug_scenario(&dir);
@@ -243,6 +248,7 @@ fn save_baseline(dir: &TestDir, name: &str) {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_sweep_is_compared_with_an_earlier_one() {
     let dir = TestDir::new();
     let sweep =

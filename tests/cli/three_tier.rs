@@ -38,6 +38,7 @@ fn predicted(dir: &TestDir, set: &[&str], seeds: usize) -> [f64; 3] {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn low_load_traces_predict_capacity_and_latency() {
     let dir = TestDir::new();
     let traces = repository().join("tests/products/three-tier/traces.jsonl.gz");

@@ -62,6 +62,7 @@ fn register_values_may_repeat() {
 
 /// Two clients overlap, and the file does not show whose transaction ran first.
 #[test]
+#[ignore = "full tier"]
 fn a_long_serial_history_passes() {
     let (mut history, mut store, mut state) = (String::new(), BTreeMap::new(), 1_u64);
     let mut random = |bound: u64| {

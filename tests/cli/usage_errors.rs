@@ -42,6 +42,7 @@ fn invalid_subcommands_and_arguments_are_refused() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn invalid_scenario_files_are_refused() {
     let dir = TestDir::new();
     dir.write("empty.toml", "");
@@ -84,6 +85,7 @@ fn unreadable_files_are_refused() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn invalid_option_values_are_refused() {
     let dir = TestDir::new();
     let run = |option: &str, value: &str, what: &str| {
@@ -125,6 +127,7 @@ fn invalid_option_values_are_refused() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn invalid_scripts_are_refused() {
     let dir = TestDir::new();
     dir.write("empty.txt", "# only prose\n");
@@ -174,6 +177,7 @@ fn new_does_not_overwrite_files() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn broken_files_are_explained() {
     let folder = repository().join("scenarios/tests/broken");
     let dir = TestDir::new();

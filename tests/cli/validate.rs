@@ -44,6 +44,7 @@ fn validate(from: &str, to: &str, args: &[&str]) -> CommandOutput {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_value_inside_the_band_passes() {
     let result = validate("", "", &[]).exits(0);
     assert!(result.out.starts_with("PASS  X1 Two ways take twice as long\n"), "{}", result.out);
@@ -58,12 +59,14 @@ fn a_value_inside_the_band_passes() {
 
 /// With a named topic, `--all` runs just that topic's checks.
 #[test]
+#[ignore = "full tier"]
 fn all_combines_with_topics() {
     let result = validate("", "", &["--all"]).exits(0);
     assert!(result.out.ends_with("1 check, 40 runs: all hold\n"), "{}", result.out);
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_value_outside_the_band_fails() {
     let result = validate("2 * way", "2.2 * way", &[]).exits(1);
     assert!(result.out.contains("latency_ns.mean: outside the band"), "{}", result.out);
@@ -83,6 +86,7 @@ fn a_value_outside_the_band_fails() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn too_few_runs_fail_though_their_mean_is_right() {
     let result = validate("", "", &["--runs", "10"]).exits(1);
     assert!(result.out.contains("too few runs: 10 of the required 20"), "{}", result.out);
@@ -134,6 +138,7 @@ fn mistakes_are_underlined() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_page_keeps_existing_text() {
     let dir = TestDir::new();
     dir.write("ways.toml", SCENARIO);

@@ -69,6 +69,7 @@ fn every_point_runs_with_ten_seeds() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn results_do_not_depend_on_the_thread_count() {
     let dir = setup();
     let args = ["--seeds", "3..9", "--json", "--out"];
@@ -128,6 +129,7 @@ fn json_lists_the_points_in_order() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_statistics_of_a_point_match_its_individual_runs() {
     let dir = setup();
     let json = dir
@@ -226,6 +228,7 @@ fn invalid_uses_of_a_matrix_are_refused() {
 
 /// A swarm keeps the values given by `--set` or `--matrix` instead of randomizing them.
 #[test]
+#[ignore = "full tier"]
 fn a_swarm_does_not_randomize_overridden_settings() {
     let dir = setup();
     let generated = |rest: &[&str]| {
@@ -250,6 +253,7 @@ fn a_swarm_does_not_randomize_overridden_settings() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn candidates_are_compared_seed_by_seed() {
     let dir = setup();
     let output = dir.run(&["compare", "raft.toml", "--set-b", "raft.heartbeat=10ms"]).exits(0);
@@ -324,6 +328,7 @@ fn a_matrix_prints_the_key_figures_that_differ() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_key_figure_that_was_not_evaluated_has_no_value_in_the_table() {
     let out =
         TestDir::new().run_line("run disaster-recovery/backup-or-mirror --verbose").exits(0).out;

@@ -48,6 +48,7 @@ fn store_other_run(dir: &TestDir, line: &str, version: &str) -> String {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_result_that_differs_across_versions_points_to_the_corrections() {
     for version in [OLD, OURS] {
         let dir = TestDir::new();
@@ -67,6 +68,7 @@ fn a_result_that_differs_across_versions_points_to_the_corrections() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn an_edited_scenario_is_not_blamed_on_the_version() {
     for edited in [None, Some("mine.toml"), Some("ping.toml")] {
         let dir = TestDir::new();
@@ -97,6 +99,7 @@ fn an_edited_scenario_is_not_blamed_on_the_version() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_baseline_of_another_version_is_named_only_if_it_differs() {
     let dir = TestDir::new();
     let sweep = "sweep ping.toml --seeds 0..2";
@@ -145,6 +148,7 @@ fn rewrite_shard(dir: &TestDir, folder: &str, version: &str, suffix: &str) {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn shards_of_another_build_merge_but_never_mix_with_current_rows() {
     let sweep = "sweep raft/figure-8 --seeds 0..2";
     for (version, suffix) in [(OLD, "# An earlier text.\n"), (OURS, "")] {

@@ -46,6 +46,7 @@ fn passes_cleanly(text: &str, set: &[&str]) {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn leader_selects_the_active_namenode() {
     let active = "fault=[{at=\"5s\",crash=\"active\",restart_after=\"5s\"}]";
     let text = case!("hadoop-leader-target");
@@ -53,6 +54,7 @@ fn leader_selects_the_active_namenode() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_leader_target_selects_each_protocols_primary_node() {
     for (protocol, node) in [
         ("akka", "n1"),
@@ -112,6 +114,7 @@ fn a_missed_fault_is_only_a_warning_for_in_memory_text() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_scripted_fault_must_take_effect() {
     let restart = "{at=\"4s\",crash=\"n1\",restart_after=\"1s\"}";
     for (ineffective, reason, effective) in [
@@ -223,6 +226,7 @@ fn an_unused_request_size_names_the_setting_that_matters() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_collapse_does_not_count_as_a_recovery() {
     let text = case!("services-recovered-while-collapsed");
     shows(
@@ -242,6 +246,7 @@ fn a_collapse_does_not_count_as_a_recovery() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_recovery_must_be_observed() {
     let text = case!("kafka-partition-stays-down");
     shows(text, &[], Inconclusive, "failures lasted until the end");
@@ -261,6 +266,7 @@ fn a_window_must_be_able_to_exceed_the_bound_on_unavailability() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn bounds_on_deliveries_need_deliveries_and_accurate_clocks() {
     let text = case!("kafka-partition-stays-down");
     let latency = "expect=[{metric.latency_p99_ns={max=10_000_000_000}}]";
@@ -289,6 +295,7 @@ fn an_inner_timeout_does_not_count_as_a_rejection() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn timeouts_count_against_latency() {
     let text = case!("services-p99-ignores-timeouts");
     shows(text, &[], Fail, "that failed or timed out");

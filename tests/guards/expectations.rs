@@ -43,6 +43,7 @@ fn measure(protocol: &str, expectations: &[&str], settings: &str) -> Vec<Measure
 }
 
 #[test]
+#[ignore = "full tier"]
 fn every_kind_of_expectation_can_hold_and_can_fail() {
     let schema = scenarios::schema(&[]);
     for kind in schema["properties"]["expect"]["items"]["x-order"].as_array().unwrap() {
@@ -70,6 +71,7 @@ const LOCAL: [&str; 2] = ["clock-sync", "heartbeat"];
 /// Depending on the protocol, calls wait, time out or are refused during the outage. In each case,
 /// no expectation on latency, errors or availability may hold.
 #[test]
+#[ignore = "full tier"]
 fn no_bound_holds_when_every_node_but_the_callers_stops() {
     let bounds = [
         "p50_at_most=\"10s\"",
@@ -99,6 +101,7 @@ fn no_bound_holds_when_every_node_but_the_callers_stops() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn no_leadership_bound_holds_when_every_node_is_down() {
     let bounds =
         ["metric.leaderless_ns={max=5_000_000_000}", "metric.failover_ns={max=5_000_000_000}"];

@@ -45,6 +45,7 @@ fn check(figure: &str, direction: &str, witness: &str) -> Result<(), String> {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn every_key_figure_has_a_witness() {
     let figures: Vec<_> = CATALOG.iter().flat_map(figures).collect();
     let hint = "add a healthy and a troubled run to tests/guards/witnesses/figures/PROTOCOL.txt";
@@ -52,11 +53,13 @@ fn every_key_figure_has_a_witness() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn every_key_figure_changes_in_its_degraded_run() {
     WitnessFile::read(FILE).replay(check);
 }
 
 #[test]
+#[ignore = "full tier"]
 fn false_witnesses_are_rejected() {
     let lossy = "ping | network.loss=0 => ping | network.loss=0.2";
     assert_eq!(check("ping.retries", RISES, lossy), Ok(()));
@@ -70,6 +73,7 @@ fn false_witnesses_are_rejected() {
 /// A recovery time has no value until the recovery finishes. If a run ends during the outage, its
 /// headline must therefore report the outage.
 #[test]
+#[ignore = "full tier"]
 fn the_headline_explains_a_missing_duration() {
     let election =
         r#"zookeeper | cluster.contenders=2 | cluster.stores=1 | zookeeper.recipe="election""#;

@@ -102,11 +102,13 @@ fn every_key_has_a_witness() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn every_witness_holds() {
     WitnessFile::read(FILE).replay(check);
 }
 
 #[test]
+#[ignore = "full tier"]
 fn false_witnesses_are_rejected() {
     let rejects = |key, kind, witness, reason| {
         let error = check(key, kind, witness).unwrap_err();
@@ -122,6 +124,7 @@ fn false_witnesses_are_rejected() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn no_bundled_scenario_or_starter_has_an_ignored_setting() {
     let bundled = library::ALL.iter().map(|one| load_all(&Request::of(one.name), CATALOG));
     let starters = CATALOG.iter().map(|entry| support::load(entry.name, &[]).unwrap());

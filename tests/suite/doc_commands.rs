@@ -34,9 +34,8 @@ fn arguments(line: &str) -> Option<Vec<String>> {
     if ["cargo test", "cargo install", ".ci/"].iter().any(|start| command.starts_with(start)) {
         return None;
     }
-    let arguments = command
-        .strip_prefix("rehearsal ")
-        .or_else(|| command.strip_prefix("cargo run --release -- "));
+    let arguments =
+        command.strip_prefix("rehearsal ").or_else(|| command.strip_prefix("cargo run -- "));
     Some(words(arguments.unwrap_or_else(|| panic!("no test runs this command: {line}"))))
 }
 

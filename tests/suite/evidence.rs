@@ -59,11 +59,13 @@ fn held_without_servers(at: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn nothing_holds_with_all_servers_down() {
     assert_eq!(held_without_servers("0s"), [""; 0]);
 }
 
 #[test]
+#[ignore = "full tier"]
 fn booting_does_not_count_as_evidence() {
     let mut held = held_without_servers("1ns");
     // Exclude `heartbeat`: its failure detector runs on the client, so it has something to check

@@ -279,6 +279,7 @@ fn check(seed: u64, runs_per_group: usize) {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_sample_of_extreme_values_is_rejected_or_runs() {
     check(1, 4);
 }
@@ -290,6 +291,7 @@ fn every_extreme_value_is_rejected_or_runs() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_livelock_counts_as_a_failure() {
     let text = "protocol = 'ping'\nduration = '1s'\nnetwork.latency = '0s'\nworkload.think = '0s'";
     assert!(failure(text, 1).unwrap().contains("livelock"));

@@ -59,6 +59,7 @@ fn check_passing_demos(seeds: &Range<u64>) {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn demos_pass() {
     check_passing_demos(&(0..1));
 }
@@ -71,6 +72,7 @@ fn demos_pass_with_the_remaining_seeds() {
 
 /// Each run that demonstrates a failure must violate the specific property that the gallery names.
 #[test]
+#[ignore = "full tier"]
 fn failing_demos_violate_their_stated_property() {
     let mut count = 0;
     for demo in gallery().demos {

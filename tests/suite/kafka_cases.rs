@@ -26,6 +26,7 @@ fn warnings(name: &str, settings: &[&str]) -> String {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn lag_grows_while_no_consumer_reads() {
     let never_started = "fault=[{ at = '0s', crash = 'consumers' }]";
     let stuck = ["fault=[]", "kafka.sink.process_time=1000s"];
@@ -40,11 +41,13 @@ fn lag_grows_while_no_consumer_reads() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_latency_includes_records_that_still_wait() {
     assert!(head("lag-after-failover", &[]).metrics["latency_p99_ns"] > 100 * SECOND);
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_new_partition_stalls_until_its_first_delivery() {
     let head = head("new-partition-stall", &[]);
     assert!((280..295).contains(&(head.metrics["stall_ns"] / SECOND)));
@@ -52,6 +55,7 @@ fn a_new_partition_stalls_until_its_first_delivery() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_stall_covers_records_that_expire_or_never_reach_a_leader() {
     let retention = [
         "fault=[{ at = '10s', pause = 'consumers', for = '40s' }]",
@@ -80,6 +84,7 @@ fn records_that_a_dead_consumer_committed_are_lost() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_output_of_the_last_aborted_transaction_is_lost() {
     let copied = head("last-transaction-expires", &[]);
     let missing = 140 - copied.metrics["delivered"];
@@ -95,6 +100,7 @@ fn the_output_of_the_last_aborted_transaction_is_lost() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn lost_input_makes_counts_too_low() {
     for fails in [true, false] {
         let head =
@@ -111,6 +117,7 @@ fn lost_input_makes_counts_too_low() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn processing_cost_delays_results_but_not_commits() {
     for name in ["flink-cost-in-latency", "streams-slow-records"] {
         assert_eq!(head(name, &[]).verdict, RunVerdict::Pass, "{name}");
@@ -118,6 +125,7 @@ fn processing_cost_delays_results_but_not_commits() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_last_records_can_be_lost_at_every_stage() {
     let down = |role| format!("fault=[{{ at = '20s', crash = '{role}' }}]");
     let input = head("counts-after-input-loss", &[&down("coordinators")]);
@@ -129,6 +137,7 @@ fn the_last_records_can_be_lost_at_every_stage() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_headline_names_a_restart_loop_whose_lag_follows_commits() {
     let slow_checkpoints = [
         "fault=[]",
@@ -160,6 +169,7 @@ fn the_headline_names_a_restart_loop_whose_lag_follows_commits() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn settings_that_fail_in_kafka_warn_and_fail() {
     let one_replica = [
         "kafka.broker.offsets.topic.replication.factor=1",
@@ -200,6 +210,7 @@ fn the_headline_reports_a_history_that_is_too_long_to_check() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn slow_records_add_latency_but_cause_no_restart() {
     for name in ["flink-cost-in-latency", "streams-slow-records"] {
         assert_eq!(head(name, &[]).verdict, RunVerdict::Pass, "{name}");
@@ -277,6 +288,7 @@ const UNUSED: &[(&str, &str, &str)] = &[
 ];
 
 #[test]
+#[ignore = "full tier"]
 fn a_setting_without_effect_warns_and_changes_no_result() {
     for (name, context, keys) in UNUSED {
         let protocol = name.split('/').next().unwrap();
@@ -301,6 +313,7 @@ fn a_setting_without_effect_warns_and_changes_no_result() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_setting_that_matters_somewhere_causes_no_warning() {
     let (name, abort) = ("kafka/broker-crash", "kafka.source.abort_every=2");
     assert_eq!(warnings(name, &[abort, "kafka.producer.transactional.id=a"]), "");
@@ -328,6 +341,7 @@ fn status(name: &str, settings: &[&str], expectation: &str) -> CheckStatus {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn loss_is_unknown_while_a_wiped_log_has_no_leader() {
     for (name, reader, expectations) in [
         (
@@ -353,6 +367,7 @@ fn loss_is_unknown_while_a_wiped_log_has_no_leader() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn records_in_a_window_that_never_closes_stall() {
     let idle =
         ["pipeline.job.window=1s", "pipeline.broker.num.partitions=4", "pipeline.input.keys=1"];
@@ -362,6 +377,7 @@ fn records_in_a_window_that_never_closes_stall() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn records_that_wait_beyond_the_deadline_are_late() {
     let (name, crash) = ("unread-records", "fault=[{ at = '6s', crash = 'consumers' }]");
     assert_eq!(status(name, &[], "metric.records_late.max=0"), CheckStatus::Inconclusive);
@@ -371,6 +387,7 @@ fn records_that_wait_beyond_the_deadline_are_late() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn failed_sends_do_not_improve_the_latency() {
     let cut = "fault=[{ at = '8s', partition = [['producers'], ['brokers']] }]";
     for (name, context) in [

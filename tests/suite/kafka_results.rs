@@ -14,6 +14,7 @@ fn warns(head: &RunSummary, text: &str) -> bool {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn stopped_consumers_cause_a_warning() {
     let kafka = |setting| head("kafka/broker-crash", &[setting]);
     assert!(warns(&kafka("fault=[{ at = '9s', crash = 'consumers' }]"), "delivery stalled"));
@@ -27,6 +28,7 @@ fn queue_duplicates_cause_a_warning() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn six_requests_in_flight_disable_idempotence() {
     for (limit, duplicates) in [(5, false), (6, true)] {
         let limit = format!("kafka.producer.max.in.flight.requests.per.connection={limit}");
@@ -36,6 +38,7 @@ fn six_requests_in_flight_disable_idempotence() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_crashed_instance_stalls_its_partitions_for_its_session_timeout() {
     let settings = [
         "fault=[{ at = '12s', crash = 'worker1' }]",
@@ -49,6 +52,7 @@ fn a_crashed_instance_stalls_its_partitions_for_its_session_timeout() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_pipeline_checks_the_replication_of_its_topics() {
     let head = head(
         "pipeline/flink",

@@ -169,6 +169,7 @@ fn schema_limits_apply_to_nested_and_per_node_tables() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn plans_name_existing_nodes() {
     for protocol in ["raft", "raft-log", "controller"] {
         for step in ["members = ['n1', '@']", "transfer = '@'"] {
@@ -208,6 +209,7 @@ fn settings_for_more_nodes_than_exist_warn() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn swarms_generate_scenarios_for_short_runs_and_slow_networks() {
     for entry in CATALOG {
         let mut text =

@@ -11,6 +11,7 @@ mod evidence;
 #[cfg(target_os = "linux")]
 mod extremes;
 mod gallery;
+mod generated_faults;
 mod gossip_and_dht;
 mod histories;
 mod hunt;
@@ -37,6 +38,7 @@ mod services;
 mod shrink;
 mod support;
 mod swarm;
+mod test_targets;
 mod traces;
 mod validation;
 mod versions;

@@ -36,6 +36,7 @@ fn runs() -> Vec<Record> {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn rows_are_typed_and_shown_without_debug_notation() {
     use RowKind::{Deliver, Note, SelfMessage, Send, View};
     let mut rewritten = 0;

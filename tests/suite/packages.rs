@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::suite::support::root;
 
-fn cargo(arguments: &str) -> String {
+pub(crate) fn cargo(arguments: &str) -> String {
     let mut command = Command::new(env!("CARGO"));
     let output = command.args(arguments.split(' ')).current_dir(root()).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));

@@ -146,6 +146,7 @@ impl Coverage {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn random_faults_violate_no_property() {
     let bugs = planted_bugs();
     let text = |scenario: &RaftScenario| scenario.toml(Ending::Open, &bugs);
@@ -175,6 +176,7 @@ fn random_faults_violate_no_property() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn random_faults_are_followed_by_full_recovery() {
     let bugs = planted_bugs();
     let text = |scenario: &RaftScenario| scenario.toml(Ending::Healed, &bugs);

@@ -80,6 +80,7 @@ fn a_bare_variant_name_gets_an_example_that_loads() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn integer_ranges_match_what_protocols_accept() {
     let page = reference(CATALOG);
     let (mut checked, mut wrong) = (0, Vec::new());

@@ -1,5 +1,4 @@
-//! Every bundled scenario passes with seeds 0..20. The quick test tier runs a few of these seeds,
-//! and the full tier runs the rest.
+//! Every bundled scenario passes with seeds 0..20, and has its golden digests.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -23,7 +22,7 @@ const GOLDEN_HEADER: &str = "\
 # number of threads or the machine.
 #
 # Digests change when a scenario, the engine or a protocol does. If that was meant:
-# REHEARSAL_REWRITE=1 cargo test --test suite golden
+# REHEARSAL_REWRITE=1 cargo test --release --test main golden -- --ignored
 ";
 
 /// Only the first and last points of a matrix have golden digests.
@@ -31,11 +30,11 @@ fn has_digests(index: usize, points: usize) -> bool {
     index == 0 || index + 1 == points
 }
 
-fn quick_seeds(index: usize, points: usize) -> RangeInclusive<u64> {
+fn first_seeds(index: usize, points: usize) -> RangeInclusive<u64> {
     if has_digests(index, points) { 1..=3 } else { 1..=1 }
 }
 
-/// Runs the quick tier's checks on one scenario and returns its lines of the golden file.
+/// Runs one scenario with its first seeds, and returns its lines of the golden file.
 fn check(scenario: &Bundled) -> String {
     let name = scenario.name;
     let variants =
@@ -51,7 +50,7 @@ fn check(scenario: &Bundled) -> String {
         let name = scenario_args(loaded);
         assert!(!loaded.plan.expectations.is_empty(), "{name} has no expectations");
         let run = |seed| run_expecting(RunVerdict::Pass, loaded, seed, "unchanged");
-        let records: Vec<_> = quick_seeds(index, points.len()).map(run).collect();
+        let records: Vec<_> = first_seeds(index, points.len()).map(run).collect();
         if index == 0 {
             reruns::check(scenario.name, loaded, &records[0]);
         }
@@ -66,7 +65,19 @@ fn check(scenario: &Bundled) -> String {
     lines
 }
 
+/// Unlike the full tier, this also runs in the debug build, and on every platform.
 #[test]
+fn a_scenario_of_each_protocol_has_its_golden_digest() {
+    let golden = include_str!("../golden/digests.txt");
+    for entry in CATALOG {
+        let loaded = &bundled(&format!("{}/explore", entry.name), &[])[0];
+        let line = format!("\n{} 1 {}\n", scenario_args(loaded), run(loaded, 1).head.digest);
+        assert!(golden.contains(&line), "digests.txt lacks{line}");
+    }
+}
+
+#[test]
+#[ignore = "full tier"]
 fn scenarios_pass_repeatably_with_golden_digests() {
     let lines = map_scenarios(check).concat();
     golden("tests/golden/digests.txt", &format!("{GOLDEN_HEADER}{lines}"));
@@ -78,9 +89,9 @@ fn scenarios_pass_with_the_remaining_seeds() {
     map_scenarios(|scenario| {
         let points = bundled(scenario.name, &[]);
         for (index, loaded) in points.iter().enumerate() {
-            for seed in (0..20).filter(|seed| !quick_seeds(index, points.len()).contains(seed)) {
+            for seed in (0..20).filter(|seed| !first_seeds(index, points.len()).contains(seed)) {
                 let head = run(loaded, seed).head;
-                // A seed of a swarm may leave an expectation unexercised. The quick tier's seeds
+                // A seed of a swarm may leave an expectation unexercised. The first seeds
                 // already show that each one is exercised.
                 let is_excused = loaded.swarm.is_some() && is_unexercised(&head);
                 let details = (scenario_args(loaded), seed, &head.expectations, &head.violations);

@@ -12,6 +12,7 @@ const FAMILIES: &str = "loss latency partition one-way crash crash-of-many pause
 /// Guided search runs a schedule directly but saves it as text, so both forms must give the same
 /// plan.
 #[test]
+#[ignore = "full tier"]
 fn written_schedules_load_as_the_same_faults() {
     let kinds = Kind::of_families(&FAMILIES.split_whitespace().collect::<Vec<_>>());
     for rest in ["'raft'\ncluster.servers = 5", "'raft'\ncluster.servers = 1", "'transactions'"] {
@@ -44,6 +45,7 @@ fn most_crashed(record: &Record) -> usize {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_swarm_keeps_its_budget_in_most_runs() {
     let set =
         ["budget=1", "sizes=[5]", "families=['crash','crash-of-many']", "profiles.everything=1"];

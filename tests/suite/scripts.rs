@@ -77,6 +77,7 @@ fn fails_by_design(script: &Path) -> Option<String> {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn every_script_matches_its_recorded_output() {
     let mut failed = 0;
     for script in scripts() {
@@ -95,6 +96,7 @@ fn every_script_matches_its_recorded_output() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn every_pinned_script_finds_its_bug() {
     let mut found = 0;
     for script in scripts() {
@@ -128,6 +130,7 @@ fn pinned_scripts_name_their_bugs_as_the_catalog_does() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn rewrite_is_refused_with_a_planted_bug() {
     for script in scripts() {
         let before = fs::read(&script).unwrap();
@@ -138,6 +141,7 @@ fn rewrite_is_refused_with_a_planted_bug() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn rewriting_an_up_to_date_script_changes_nothing() {
     let folder = tempfile::tempdir().unwrap();
     for script in scripts() {

@@ -41,6 +41,7 @@ fn assert_counterexample(small: &Shrunk, of: &str) {
 /// The median counterexample must have at most six fault operations, over one or two failing seeds
 /// of each of several planted bugs.
 #[test]
+#[ignore = "full tier"]
 fn planted_bugs_shrink_to_few_fault_operations() {
     let known: [(&str, &str, &[u64]); 6] = [
         ("raft/swarm", "vote-not-persisted", &[2, 58]),
@@ -70,6 +71,7 @@ fn planted_bugs_shrink_to_few_fault_operations() {
 
 /// Whenever the budget runs out, the best scenario so far must still reproduce the violation.
 #[test]
+#[ignore = "full tier"]
 fn the_result_reproduces_the_violation_with_any_budget() {
     let loaded = loaded("raft/swarm", "write-failure-ignored");
     let mut found = 0;
@@ -92,6 +94,7 @@ fn the_result_reproduces_the_violation_with_any_budget() {
 /// `standalone_text` resolves swarms, `extends` and overrides into one file, which must give the
 /// same run.
 #[test]
+#[ignore = "full tier"]
 fn a_self_contained_scenario_gives_the_same_run() {
     for (source, set) in [("raft/swarm", "disk.torn=0.5"), ("raft/leader-crash", "duration=12s")] {
         let set = [set.to_owned()];
@@ -143,6 +146,7 @@ fn shrink_raft(bug: &str, seed: u64, rest: &str) -> Shrunk {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_recurring_ring_is_expanded_and_reduced() {
     let scenario = r#"
         duration = "6s"
@@ -158,6 +162,7 @@ fn a_recurring_ring_is_expanded_and_reduced() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn short_filtered_faults_are_merged() {
     let cut = |nth: u64| {
         let (at, to) = (400 + nth / 2 * 30, 2 + nth % 2);

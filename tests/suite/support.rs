@@ -118,7 +118,7 @@ pub(crate) fn golden(path: &str, expected: &str) {
     assert!(
         found == expected,
         "{path} is not up to date, line {}:\n  there:    {}\n  expected: {}\n\
-         If the change is intended, regenerate the file: REHEARSAL_REWRITE=1 cargo test --release --test main",
+         If the change is intended, regenerate the file: REHEARSAL_REWRITE=1 cargo test --release --test main NAME -- --include-ignored",
         line + 1,
         of(&found),
         of(expected),

@@ -19,6 +19,7 @@ fn run(loaded: &Loaded, plan: &Plan, seed: u64, watch: &RunOptions) -> Record {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_saved_generated_scenario_replays_with_the_same_digest() {
     let loaded = swarm(&[], &[]);
     for seed in 0..12 {
@@ -59,6 +60,7 @@ fn delays(record: &Record) -> BTreeMap<String, u64> {
 /// unchanged among the messages that both runs send. Faults that alter delays are not generated
 /// here.
 #[test]
+#[ignore = "full tier"]
 fn deleting_a_fault_changes_few_message_delays() {
     let families = "swarm.families=[\"crash\", \"pause\", \"partition\", \"one-way\", \"loss\"]";
     let loaded = swarm(&[families, "swarm.profiles={ everything = 1 }", "swarm.sizes=[5]"], &[]);
@@ -89,6 +91,7 @@ fn deleting_a_fault_changes_few_message_delays() {
 /// The seed determines the generated scenario, profiles occur with their configured weights, and
 /// the workload and expectations are never randomized.
 #[test]
+#[ignore = "full tier"]
 fn seeds_generate_varied_scenarios_with_the_configured_weights() {
     let loaded = swarm(&[], &[]);
     let generate = |seed| {

@@ -78,6 +78,7 @@ fn causal_predecessors(record: &Record, selection: &Selection) -> Vec<BTreeSet<u
 }
 
 #[test]
+#[ignore = "full tier"]
 fn vector_clocks_match_the_causal_order() {
     for (record, mut selection) in runs() {
         // The second pass omits some kinds of row. The clocks must still reflect causality through
@@ -123,6 +124,7 @@ fn ns(event: &Value, key: &str) -> u64 {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn chrome_traces_meet_the_requirements_of_perfetto() {
     for (record, _) in runs() {
         let text = export(&record, Format::Chrome, &Selection::default());
@@ -179,6 +181,7 @@ fn chrome_traces_meet_the_requirements_of_perfetto() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn json_lines_have_the_keys_that_the_documentation_lists() {
     let guide =
         std::fs::read_to_string(root().join("docs/guides/trace.md")).expect("docs/guides/trace.md");
@@ -203,6 +206,7 @@ fn json_lines_have_the_keys_that_the_documentation_lists() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn columns_fit_on_a_screen() {
     for (record, selection) in runs() {
         for nodes in [vec![], vec![0], vec![0, 1]] {

@@ -31,6 +31,7 @@ fn every_check_rejects_its_wrong_setting() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn every_check_declares_a_wrong_setting_and_justifies_wide_bands() {
     for bundled in library::CHECKS {
         let name = bundled.name;

@@ -27,6 +27,7 @@ fn config(node: &PlannedNode) -> Option<&Config> {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn an_override_equal_to_the_cluster_setting_changes_nothing() {
     let same =
         ["node.n2.raft.heartbeat=50ms", "node.client1.raft.pre_vote=false", "node.n3.bug=[]"];
@@ -42,6 +43,7 @@ fn an_override_equal_to_the_cluster_setting_changes_nothing() {
 
 /// A node's `bug` list replaces the cluster's list, so an empty one models a single patched server.
 #[test]
+#[ignore = "full tier"]
 fn a_per_node_bug_list_replaces_the_cluster_list() {
     let bug_counts = |set: &[&str], bug: &[&str]| {
         let plan = loaded("raft/leader-crash", set, bug).plan;
@@ -63,6 +65,7 @@ fn a_per_node_bug_list_replaces_the_cluster_list() {
 /// A swarm varies the cluster size and the timeouts. It keeps each per-node override that still
 /// applies to the generated scenario.
 #[test]
+#[ignore = "full tier"]
 fn a_swarm_keeps_per_node_overrides() {
     let own = ["node.n3.raft.noop_at_term_start=false", "node.n3.raft.heartbeat=149ms"];
     let clock = "node.n5.clock.drift=100ppm";
@@ -93,6 +96,7 @@ fn a_swarm_keeps_per_node_overrides() {
 
 /// Shrinking keeps the per-node override that causes the failure, and removes the irrelevant one.
 #[test]
+#[ignore = "full tier"]
 fn shrinking_keeps_only_the_relevant_per_node_override() {
     let set = ["node.n5.bug=old-pre-vote-ignored", "node.n3.raft.conflict_hints=true"];
     let mixed = loaded("raft/rolling-upgrade", &set, &[]);

@@ -12,6 +12,7 @@ fn scenarios() -> Scenarios {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn every_role_and_fault_kind_is_covered_by_default() {
     let coverage = scenarios().role("servers", 2..=5).role("clients", 0..=2).try_check().unwrap();
     let text = coverage.to_string();
@@ -22,6 +23,7 @@ fn every_role_and_fault_kind_is_covered_by_default() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn exclusions_are_reported() {
     let coverage = scenarios().spare("clients").without(FaultKind::Loss).try_check().unwrap();
     assert_eq!(coverage.missed_roles, ["clients"]);
@@ -45,6 +47,7 @@ fn a_test_that_checks_nothing_fails() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_failure_is_saved_and_replayed() {
     let folder = tempfile::tempdir().unwrap();
     let test = scenarios().regressions(Some(folder.path().to_owned()));
@@ -74,6 +77,7 @@ impl Protocol for Volatile {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_first_role_generator_reports_the_role_that_it_misses() {
     let entry = Entry::of::<Volatile>();
     let first_role =

@@ -63,6 +63,7 @@ fn a_matrix_is_replayed_at_one_point() {
 
 #[cfg(feature = "prop")]
 #[test]
+#[ignore = "full tier"]
 fn a_generated_failure_names_its_file_and_prints_its_chain_once() {
     let folder = tempfile::tempdir().unwrap();
     let test = rehearsal_experiments::essentials::Scenarios::new(CATALOG[0]);

@@ -68,6 +68,7 @@ fn test<const FLAW: u8>() -> Scenarios {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn only_an_explicit_fault_budget_applies_to_every_run() {
     let failure = test::<TWO_DOWN>().run().unwrap_err();
     assert_eq!(
@@ -84,6 +85,7 @@ fn only_an_explicit_fault_budget_applies_to_every_run() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn old_messages_arrive_again_only_on_a_network_that_duplicates() {
     assert!(test::<LATE_COPY>().try_check().unwrap_err().contains("late copy"));
     let latency = rehearsal_experiments::prop::Latency::Constant(1_000);
@@ -93,6 +95,7 @@ fn old_messages_arrive_again_only_on_a_network_that_duplicates() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn timers_fire_early_only_on_request() {
     test::<EARLY_TIMER>().run().unwrap();
     assert!(
@@ -105,6 +108,7 @@ fn timers_fire_early_only_on_request() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_fault_in_tables_that_never_occurs_is_reported() {
     let faults = "[[fault]]\nat = '1s'\npause = 'n1'\nfor = '1ms'\n\
                   [[fault]]\non = { message = 'Number', nth = 100000 }\ncrash = 'it'";

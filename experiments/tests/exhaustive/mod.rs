@@ -45,6 +45,7 @@ fn compare(entry: Entry, settings: &str) -> Option<usize> {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn deduplication_changes_no_verdict_of_an_invariant() {
     for (settings, reachable, unreachable) in [
         ("", "ab ba", "aa"),
@@ -67,6 +68,7 @@ fn deduplication_changes_no_verdict_of_an_invariant() {
 /// A read of an old value leads to the same node states whether or not it overlaps the write, so
 /// deduplication must distinguish the histories.
 #[test]
+#[ignore = "full tier"]
 fn deduplication_changes_no_verdict_of_a_history() {
     assert_eq!(compare(HASHED, CALLS), Some(5));
     assert_eq!(compare(HASHED, &format!("{CALLS} cluster.peers=1")), None);

@@ -30,6 +30,7 @@ fn minimal(failure: &str) -> &str {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_search_continues_to_a_case_that_reaches_the_bug() {
     let mut later_cases = 0;
     for seed in 0..4 {
@@ -41,6 +42,7 @@ fn the_search_continues_to_a_case_that_reaches_the_bug() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_mutant_with_identical_arms_is_not_found() {
     for generator in GENERATORS {
         assert_eq!(generator("harmless", ""), Ok(()));
@@ -48,6 +50,7 @@ fn a_mutant_with_identical_arms_is_not_found() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn anything_but_a_detection_panics() {
     for generator in GENERATORS {
         for (bug, tables, reason) in [
@@ -68,6 +71,7 @@ fn anything_but_a_detection_panics() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn shrinking_stays_within_the_declared_range() {
     for generator in GENERATORS {
         assert_counterexample(minimal(&generator("damaging", "").unwrap_err()), 4);
@@ -77,6 +81,7 @@ fn shrinking_stays_within_the_declared_range() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn failures_without_the_bug_are_neither_reported_nor_shrunk_to() {
     for seed in 0..4 {
         let test = scenarios().role("peers", 1..=4).seed(seed).bug("damaging");
@@ -85,6 +90,7 @@ fn failures_without_the_bug_are_neither_reported_nor_shrunk_to() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn only_a_regression_file_with_the_same_bug_detects_it() {
     let folder = tempfile::tempdir().unwrap();
     let save = |rest: &str| {

@@ -11,6 +11,7 @@ pub(crate) fn guided(rest: &str) -> Exploration {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn guided_search_reports_only_what_the_bug_causes() {
     for (rest, reason) in [
         ("bug = 'unreachable'", "never reached"),

@@ -464,6 +464,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "full tier"]
     fn oversized_input_is_rejected() {
         let endless = std::io::repeat(b' ');
         assert!(super::text(endless).unwrap_err().why.contains("limit of 512 MiB"));
@@ -550,6 +551,7 @@ mod tests {
 
         /// A record with mutated values is rendered or rejected, and never causes a panic.
         #[test]
+        #[ignore = "full tier"]
         fn mutated_values_never_panic(changes in mutations()) {
             thread_local! { static SMALL: Value = small(); }
             let mut value = SMALL.with(Clone::clone);
@@ -563,6 +565,7 @@ mod tests {
         /// A file with corrupted or missing bytes is rendered or rejected, and never causes a
         /// panic.
         #[test]
+        #[ignore = "full tier"]
         fn corrupted_bytes_never_panic(
             changes in vec((any::<u16>(), any::<u8>()), 1..8), packs in any::<bool>(), end in any::<u16>(),
         ) {

@@ -35,6 +35,7 @@ pub(crate) fn assert_matches_page(plots: &[ExportedPlot], page: &str) {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn every_figure_of_a_report_is_exported() {
     for (_, record) in edge_cases::all() {
         assert_matches_page(&export::run(&record), &report(&record, &reproduce(&record)));

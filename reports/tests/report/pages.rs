@@ -16,6 +16,7 @@ fn number(tag: &Tag, key: &str) -> f64 {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn equal_records_give_equal_bytes() {
     for (name, record) in edge_cases::all() {
         assert_eq!(page(&record), page(&record.clone()), "{name}");
@@ -32,6 +33,7 @@ fn a_record_read_from_disk_gives_the_same_page() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn every_page_is_well_formed_self_contained_and_small() {
     for (name, record) in edge_cases::all() {
         let page = page(&record);
@@ -70,6 +72,7 @@ fn every_page_is_well_formed_self_contained_and_small() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_plot_has_a_section_only_if_it_draws_a_figure() {
     for (name, record) in edge_cases::all() {
         let page = page(&record);
@@ -143,6 +146,7 @@ fn bands_match(tags: &[Tag], faults: &[FaultBand], end: u64) {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn labels_in_lanes_never_overlap() {
     for (name, record) in edge_cases::all() {
         let tags = read(&page(&record));

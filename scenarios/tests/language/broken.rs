@@ -21,6 +21,7 @@ fn read(source: &str) -> Result<Report, Report> {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn diagnostics_match_the_snapshots() {
     let rewrite = std::env::var_os("REHEARSAL_REWRITE").is_some();
     let mut files: Vec<PathBuf> =

@@ -179,6 +179,7 @@ fn an_ascending_table_gets_a_warning() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn errors_name_their_cause() {
     let (buckets, table) = (HISTOGRAMS[0], HISTOGRAMS[4]);
     let cases: &[(&str, &str, &str)] = &[

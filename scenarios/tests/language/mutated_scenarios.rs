@@ -172,6 +172,7 @@ fn load_random_mutations(cases: u32) {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn mutated_scenarios_get_valid_diagnostics() {
     load_random_mutations(500);
 }
@@ -202,6 +203,7 @@ fn huge_invalid_files_get_valid_diagnostics() {
 /// Replaces each value with others of many types. The result is valid TOML, so this exercises the
 /// checks after parsing.
 #[test]
+#[ignore = "full tier"]
 fn swapped_values_get_valid_diagnostics() {
     let values = [
         "1",

@@ -221,6 +221,7 @@ mod tests {
     proptest! {
         /// At every cluster size, the counts equal those of a `BTreeMap`.
         #[test]
+        #[ignore = "full tier"]
         fn counts_match_a_map(
             nodes in prop::sample::select(vec![2u32, 5, 40, 700, 3_000, 1 << 20]),
             kinds in 1u16..9,

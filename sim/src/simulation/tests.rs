@@ -200,6 +200,7 @@ fn plan() -> Plan {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn memory_stays_bounded_over_a_million_events() {
     let plan = plan();
     let mut simulation = Simulation::<Heartbeat>::new(&plan, 1, 0);
@@ -219,6 +220,7 @@ fn memory_stays_bounded_over_a_million_events() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_shared_engine_gives_the_same_record() {
     use crate::catalog::Entry;
     let plan = Plan { duration: Span::secs(8), ..plan() };
@@ -235,6 +237,7 @@ fn the_shared_engine_gives_the_same_record() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn observers_change_nothing() {
     let plan = Plan { duration: Span::secs(20), ..plan() };
     let run = |monitored: bool| {

@@ -96,6 +96,7 @@ fn everything() -> Plan {
 /// The engine asserts its accounting in every run. This test checks that the runs exercise every
 /// cause of message loss.
 #[test]
+#[ignore = "full tier"]
 fn accounting_holds_when_every_feature_is_used() {
     let mut in_flight = 0;
     for seed in 0..10 {
@@ -114,6 +115,7 @@ fn accounting_holds_when_every_feature_is_used() {
 /// Checks conservation of messages from the trace, both for each link and in total for each cause
 /// of loss.
 #[test]
+#[ignore = "full tier"]
 fn messages_are_conserved_on_each_link() {
     for seed in 0..5 {
         let record = (BUSY.run)(&everything(), seed, &RunOptions::TRACED);
@@ -230,6 +232,7 @@ fn simultaneous_messages_arrive_in_sending_order() {
 
 /// Trace rows are ordered by time, and none is later than the end of the run.
 #[test]
+#[ignore = "full tier"]
 fn time_is_monotonic() {
     for seed in 0..5 {
         let record = (BUSY.run)(&everything(), seed, &RunOptions::TRACED);

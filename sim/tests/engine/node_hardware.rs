@@ -220,6 +220,7 @@ fn a_node_can_override_the_disk_settings() {
 /// Checks the mean waiting time of M/M/1 and M/D/1 queues at utilizations of 0.5 and 0.8. In units
 /// of the mean service time, it is rho / (1 - rho) for M/M/1, and half of that for M/D/1.
 #[test]
+#[ignore = "full tier"]
 fn processor_queues_match_mm1_and_md1() {
     let service = Span::millis(1);
     for (step, waits) in [

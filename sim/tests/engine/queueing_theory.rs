@@ -32,6 +32,7 @@ fn ratio(name: &'static str) -> impl Fn(Record) -> f64 {
 
 /// A link with a latency of `1ms..10ms` has a mean latency of 5.5 ms.
 #[test]
+#[ignore = "full tier"]
 fn a_uniform_link_has_the_expected_mean_latency() {
     let latency = Distribution::Uniform { from: Span::millis(1), to: Span::millis(10) };
     let config = Config { gap: Span::millis(1), poisson: false };
@@ -47,6 +48,7 @@ fn a_uniform_link_has_the_expected_mean_latency() {
 /// for exponential latency (g in units of the mean), and (1 - g)^2 / 2 for uniform latency (g in
 /// units of the range's width).
 #[test]
+#[ignore = "full tier"]
 fn the_reordering_probability_matches_theory() {
     let exponential = Distribution::Exponential { mean: Span::millis(2) };
     let uniform = Distribution::Uniform { from: Span::millis(1), to: Span::millis(3) };
@@ -92,6 +94,7 @@ fn in_flight(record: &Record) -> Vec<u64> {
 /// In an M/G/infinity queue with arrival rate lambda, the number of messages in flight is Poisson
 /// with mean lambda * E(D), for any distribution of the latency D. Here that mean is 1.
 #[test]
+#[ignore = "full tier"]
 fn messages_in_flight_are_poisson_for_any_latency() {
     let mean = Span::millis(1);
     let config = Config { gap: mean, poisson: true };
@@ -143,6 +146,7 @@ fn poisson(all: f64) -> [f64; 7] {
 /// A negative control: with evenly spaced sends at the same rate, the chi-square test rejects the
 /// Poisson distribution.
 #[test]
+#[ignore = "full tier"]
 fn evenly_spaced_messages_in_flight_are_not_poisson() {
     let mean = Span::millis(1);
     let config = Config { gap: Span(mean.0 - 1), poisson: false };

@@ -524,6 +524,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 400, ..ProptestConfig::default() })]
 
     #[test]
+    #[ignore = "full tier"]
     fn accounting_holds_and_runs_are_deterministic(plan in any_plan(), seed in any::<u64>()) {
         let traced = (BUSY.run)(&plan, seed, &RunOptions::TRACED);
         check(&plan, &traced)?;
@@ -544,6 +545,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "full tier"]
     fn accounting_holds_with_connections_and_cores(plan in plan_with_settings(), seed: u64) {
         let traced = (SCRIPTED.run)(&plan, seed, &RunOptions::TRACED);
         prop_assert_eq!(traced.trace.violated_invariant(&traced.head.messages), None);
@@ -551,6 +553,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "full tier"]
     fn accounting_holds_with_signals(mut plan in plan_with_settings(), kinds in vec(0u64..4, 16), seed: u64) {
         for (index, (planned, kind)) in plan.faults.clone().iter().zip(kinds).enumerate() {
             let grace = Span::millis(kind.saturating_sub(1) * 20);
@@ -572,6 +575,7 @@ proptest! {
 
     /// A bounded trace is a subsequence of the full trace, and reports how many rows it omits.
     #[test]
+    #[ignore = "full tier"]
     fn a_bounded_trace_keeps_the_first_fault_and_the_end(plan in any_plan(), limit in 1usize..300) {
         let whole = (BUSY.run)(&plan, 1, &RunOptions::TRACED);
         let part = (BUSY.run)(&plan, 1, &RunOptions { trace_rows: limit, ..RunOptions::QUIET });

@@ -100,6 +100,7 @@ fn a_partition_affects_only_the_messages_it_drops() {
 
 /// Dropping any single message leaves the outcome of every other message unchanged.
 #[test]
+#[ignore = "full tier"]
 fn dropping_one_message_affects_no_other() {
     let baseline = outcomes(&run(&ping_mesh(3, &[])));
     let links = (0..3).flat_map(|from| (0..3).map(move |to| (from, to)));

@@ -394,6 +394,7 @@ fn the_driver_records_every_violation() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn endless_self_messages_are_reported_as_a_livelock() {
     let plan = scripted(
         1,

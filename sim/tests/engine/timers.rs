@@ -72,6 +72,7 @@ fn a_timer_in_the_far_future_never_fires() {
 
 /// Each ping triggers two more, so without a limit the run would exhaust the host's memory.
 #[test]
+#[ignore = "full tier"]
 fn exponential_message_growth_is_a_message_storm() {
     let breed: &[Do] = &[Do::Send(1, Ping(1)), Do::Send(1, Ping(1))];
     let back: &[Do] = &[Do::Send(0, Ping(1)), Do::Send(0, Ping(1))];
@@ -84,6 +85,7 @@ fn exponential_message_growth_is_a_message_storm() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn endless_events_at_one_instant_are_a_livelock() {
     let mut plan = scripted(
         2,
@@ -107,6 +109,7 @@ fn endless_events_at_one_instant_are_a_livelock() {
 
 /// The message that is pending when the livelock is detected must still be counted as in flight.
 #[test]
+#[ignore = "full tier"]
 fn messages_without_latency_are_a_livelock() {
     let mut plan = scripted(
         2,

@@ -188,6 +188,7 @@ fn percentiles_and_series_agree_with_the_operations() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn arrivals_without_any_gap_are_a_livelock() {
     let mut plan = scripted_with_clients(0, 1, &[(0, On::Call, &[Do::Reply])]);
     plan.workload = Some(every(0));

@@ -43,6 +43,7 @@ fn base64(hex: &str) -> String {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn otlp_jaeger_and_tempo() {
     let (traces, mut tempo) = (sample(), Vec::new());
     for mut request in traces.otlp() {
@@ -78,6 +79,7 @@ fn otlp_jaeger_and_tempo() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn zipkin_with_shared_ids_and_version_1() {
     let (mut shared, mut first) = (sample().zipkin(), Vec::<Value>::new());
     for at in 0..shared.len() {
@@ -114,6 +116,7 @@ fn zipkin_with_shared_ids_and_version_1() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn compressed_and_utf_16() {
     let text = format!("\u{feff}{}", lines(&sample().otlp()).replace('\n', "\r\n"));
     let mut gzip = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
@@ -125,6 +128,7 @@ fn compressed_and_utf_16() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_trace_may_span_the_files_of_a_folder() {
     let (dir, traces) = (TestDir::new(), sample());
     dir.write("traces/a.jsonl", lines(&traces.otlp()[..6]));

@@ -47,6 +47,7 @@ fn invalid_input() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn depth_size_and_width() {
     let nested = |depth: usize| {
         let nest = |t: &mut Traces, root, start| {

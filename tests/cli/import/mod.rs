@@ -59,6 +59,7 @@ impl Imported {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_tutorials_real_traces_give_their_graph_and_a_plot_of_the_fit() {
     let shop = import(std::fs::read(repository().join("examples/traces/shop.jsonl.gz")).unwrap());
     shop.assert_has(&[

@@ -12,6 +12,7 @@ fn check(traces: &Traces, parts: &[&str]) -> Imported {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn own_time_network_time_and_rate_are_exact_despite_clock_skew() {
     let mut traces = Traces::new(20, |t, root, start| {
         let internal = t.add(root, "internal", start + 500, start + 13_500);
@@ -33,6 +34,7 @@ fn own_time_network_time_and_rate_are_exact_despite_clock_skew() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_skewed_server_span_without_a_client_span_is_not_asynchronous() {
     let traces = Traces::new(5, |t, root, start| {
         let server = t.add(root, "server", start + 90_000, start + 97_000);
@@ -43,6 +45,7 @@ fn a_skewed_server_span_without_a_client_span_is_not_asynchronous() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn successive_parallel_groups_stay_apart() {
     let traces = Traces::new(50, |t, root, start| {
         let work = [0; 4].map(|_| 2000 + t.about(9000));
@@ -59,6 +62,7 @@ fn successive_parallel_groups_stay_apart() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn repeated_calls_keep_their_count_and_concurrency() {
     let traces = Traces::new(30, |t, root, start| {
         let queries = 2 + t.spans[root].trace % 3;
@@ -77,6 +81,7 @@ fn repeated_calls_keep_their_count_and_concurrency() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn irregular_overlap_is_counted_and_keeps_the_latency() {
     let traces = Traces::new(9, |t, root, start| {
         t.call(root, "long", start, 12_000);
@@ -87,6 +92,7 @@ fn irregular_overlap_is_counted_and_keeps_the_latency() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn asynchronous_work_adds_no_latency() {
     let traces = Traces::new(10, |t, root, start| {
         let producer = t.add(root, "producer", start + 100, start + 200);
@@ -106,6 +112,7 @@ fn asynchronous_work_adds_no_latency() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn an_error_is_counted_once_where_it_arises() {
     let traces = Traces::new(100, |t, root, start| {
         let (number, end) = (t.spans[root].trace, t.call(root, "ads", start, 1000));
@@ -134,6 +141,7 @@ fn an_error_is_counted_once_where_it_arises() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn calls_that_occur_together_stay_together() {
     let traces = Traces::new(100, |t, root, start| {
         let end = t.call(root, "cache", start, 100);
@@ -147,6 +155,7 @@ fn calls_that_occur_together_stay_together() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_gateway_calls_exactly_one_of_many_backends() {
     let traces = Traces::new(300, |t, root, start| {
         let (backend, work) = (t.below(25), t.about(20_000));
@@ -157,6 +166,7 @@ fn a_gateway_calls_exactly_one_of_many_backends() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn traces_that_are_slow_everywhere_do_not_raise_the_median() {
     let traces = Traces::new(40, |t, root, start| {
         let scale = if t.spans[root].trace % 4 == 0 { 30_000 } else { 1000 };
@@ -166,6 +176,7 @@ fn traces_that_are_slow_everywhere_do_not_raise_the_median() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn several_entry_points_and_a_service_that_calls_itself() {
     let traces = Traces::new(100, |t, root, start| {
         match t.spans[root].trace % 10 {
@@ -186,6 +197,7 @@ fn several_entry_points_and_a_service_that_calls_itself() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn fragments_of_traces_are_not_entry_points() {
     let traces = Traces::new(10, |t, root, start| t.call(root, "api", start, 5000) + 3000);
     let mut spans = traces.zipkin();
@@ -206,6 +218,7 @@ fn fragments_of_traces_are_not_entry_points() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_long_tail_keeps_its_mean() {
     let traces = Traces::new(2000, |t, _, start| start + t.about(300) * t.about(300) / 20);
     let mean = traces.spans.iter().map(|span| span.end - span.start).sum::<u64>() as f64 / 2000.0;
@@ -215,6 +228,7 @@ fn a_long_tail_keeps_its_mean() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn names_stay_text_and_nothing_else_is_copied() {
     let hostile = "x\"\n[[fault]]\n\u{1b}[2J\u{202e}</script><b>'''\\";
     let names = [hostile, "clients", "leader", "n1", "web1", "a.b", "a-b", "7up", "支付", "a -> b"];
@@ -239,6 +253,7 @@ fn names_stay_text_and_nothing_else_is_copied() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn operation_names_with_ids_are_pooled() {
     let traces = Traces::new(60, |t, root, start| {
         t.spans[root].name =
@@ -249,6 +264,7 @@ fn operation_names_with_ids_are_pooled() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_nested_client_span_keeps_the_callee_of_the_outer_one() {
     let traces = Traces::new(10, |t, root, start| {
         let end = t.query(root, start, 3000);
@@ -263,6 +279,7 @@ fn a_nested_client_span_keeps_the_callee_of_the_outer_one() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn retries_and_late_errors_get_a_warning() {
     let traces = Traces::new(40, |t, root, start| {
         let (number, end) = (t.spans[root].trace, t.call(root, "db", start, 1000));

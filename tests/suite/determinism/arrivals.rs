@@ -29,6 +29,7 @@ fn calls(set: &[&str]) -> Vec<(u64, String, String)> {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn arrivals_do_not_depend_on_the_protocol_network_or_faults() {
     let plain = calls(&[]);
     assert!(plain.len() > 500, "{} calls", plain.len());
@@ -60,6 +61,7 @@ fn arrivals_do_not_depend_on_the_protocol_network_or_faults() {
 
 /// A control for the test above: `calls` does detect a change in the workload.
 #[test]
+#[ignore = "full tier"]
 fn workload_settings_change_the_arrivals() {
     let plain = calls(&[]);
     for setting in ["workload.rate=101/s", "workload.keys=21", "cluster.clients=5"] {

@@ -149,6 +149,7 @@ fn a_leak_into_a_delay_is_detected_when_the_timer_fires() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn lockstep_runs_agree_without_a_leak() {
     for into in ["contents", "digest", "delay", "metric", "rank", "panic"] {
         let loaded = loaded("nothing", into);

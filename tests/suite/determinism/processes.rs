@@ -51,6 +51,7 @@ fn sweep_json(loaded: &Loaded, jobs: &str) -> String {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_run_does_not_depend_on_environment_locale_or_folder() {
     let folder = tempfile::tempdir().unwrap();
     let variables = [

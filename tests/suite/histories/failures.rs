@@ -61,6 +61,7 @@ fn check(file: &str, options: &str) -> (Option<i32>, String) {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn explanations_match_their_golden_files() {
     for (file, options) in FAILURES {
         let (code, text) = check(file, options);

@@ -89,6 +89,7 @@ fn backends_within_their_fail_timeout_do_not_violate_progress() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn slow_start_limits_a_returning_backend() {
     // Real HAProxy sent 27 and 34 of 1000 requests to n1, the backend in slow start. The accepted
     // range is three standard deviations around 30.
@@ -133,6 +134,7 @@ fn a_rejected_retry_or_hedge_leaves_a_timed_out_request_unknown() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn hedging_shortens_the_tail_only_with_independent_demands() {
     let text = "protocol = 'load-balancing'\nduration = '5s'\n\
         workload = { rate = '1000/s', stop = '3s' }\n\

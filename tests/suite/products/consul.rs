@@ -40,6 +40,7 @@ fn one_call(kind: &str, second: u32) -> String {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_restarted_server_refuses_stale_reads_until_it_has_contact() {
     let head = run(STALE_READS, &[], 1);
     assert_eq!(head.verdict, RunVerdict::Pass, "{}", head.headline());
@@ -53,6 +54,7 @@ fn a_restarted_server_refuses_stale_reads_until_it_has_contact() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_dead_leader_fails_writes_at_once_and_a_frozen_one_delays_them() {
     let write = one_call("put", 3);
     let after = |fault, seed| {
@@ -108,6 +110,7 @@ fn servers_that_leave_or_are_cleaned_up_do_not_count_for_the_quorum() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_rolling_restart_waits_until_each_server_votes_again() {
     let restart = "fault=[{ at = '2s', rolling_restart = { nodes = 'servers' } }]";
     for leaves in [false, true] {

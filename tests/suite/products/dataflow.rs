@@ -45,6 +45,7 @@ fn every_process_fault_of_the_leader_starts_a_failover() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn measured_cases_have_flinks_outcome() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cases/products/dataflow");
     let files: Vec<_> = std::fs::read_dir(folder).unwrap().map(|one| one.unwrap().path()).collect();
@@ -56,6 +57,7 @@ fn measured_cases_have_flinks_outcome() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_dead_workers_slots_are_used_until_it_is_unregistered() {
     let failures = |fault, set| measure(fault, set, ["failures"])[0];
     let (kill, replace) = ("{at='12s',kill='n2'}", "{at='12s',kill='n2',restart_after='1ms'}");
@@ -69,6 +71,7 @@ fn a_dead_workers_slots_are_used_until_it_is_unregistered() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn tcp_backoff_decides_whether_a_partition_causes_a_restart() {
     let partition = |length| measure(&cut_off(length), &[], ["failures", "attempts"]);
     assert_eq!(partition("20s"), [0, 1]);
@@ -85,6 +88,7 @@ fn a_partitioned_worker_registers_again() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn high_availability_recovers_the_job_after_the_lease() {
     let recover = |signal: &str, set: &str| {
         let fault = format!("{{at='12s',{signal}='leader',restart_after='1s'}}");
@@ -144,6 +148,7 @@ fn one_operators_snapshot_time_delays_the_checkpoint() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn planned_exceptions_restart_the_job_once_each() {
     let set = ["dataflow.tasks.counts.fail_at=['10s','20s']"];
     assert_eq!(measure("", &set, ["task_exceptions", "failures", "attempts"]), [2, 2, 3]);

@@ -29,6 +29,7 @@ fn failovers(text: &str) -> (Vec<i64>, usize) {
 const SECOND_TERMS: std::ops::RangeInclusive<usize> = 35..=152;
 
 #[test]
+#[ignore = "full tier"]
 fn failover_matches_etcd() {
     let parse = |time: &str| time.trim_end_matches('*').parse().unwrap();
     let measured: Vec<i64> = MEASURED.split_whitespace().map(parse).collect();
@@ -46,6 +47,7 @@ fn failover_matches_etcd() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn exact_timers_lack_the_second_terms() {
     let exact = "raft = { heartbeat = '100ms', election_timeout = '1s..2s', \
                  check_quorum = true, leader_stickiness = true }";
@@ -56,6 +58,7 @@ fn exact_timers_lack_the_second_terms() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_swarm_passes_with_ticks() {
     let ticks = bundled("raft/swarm", &["raft.profile=etcd-3.4".to_owned()]);
     for seed in 0..10 {

@@ -18,11 +18,13 @@ fn check_cases(folder: &str, count: usize) {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn connections_buffers_and_segments_behave_as_measured() {
     check_cases("differ", 11);
 }
 
 #[test]
+#[ignore = "full tier"]
 fn failovers_and_rebalances_behave_as_measured() {
     check_cases("agree", 26);
 }

@@ -3,6 +3,7 @@
 use super::{load, traced};
 
 #[test]
+#[ignore = "full tier"]
 fn a_killed_cassandra_cluster_keeps_its_commit_log() {
     let scenario = "protocol = 'cassandra'\nduration = '18s'\nworkload = { rate = '50/s', keys = 20, \
                     pattern.steps = [{ at = '3.8s', times = 0 }, { at = '5s', times = 1 }] }\n\

@@ -47,6 +47,7 @@ fn diagnostics(settings: &str) -> Result<String, String> {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_measured_cases_pass() {
     let files = fs::read_dir(root().join("tests/cases/products/pipeline")).unwrap();
     let mut paths = Vec::from_iter(files.map(|file| file.unwrap().path()));
@@ -59,6 +60,7 @@ fn the_measured_cases_pass() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn restarts_reuse_a_killed_workers_slots() {
     // Flink had 5 or 6 restarts and stalled for 13 to 22 s, even with an immediate replacement
     // worker.
@@ -83,6 +85,7 @@ fn restarts_are_a_loop_only_until_the_job_recovers() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_checkpoint_renews_a_zookeeper_session_but_not_a_kubernetes_lease() {
     let stall = |service: &str| {
         let settings = format!(
@@ -116,6 +119,7 @@ fn a_job_waits_for_slots() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn back_pressure_bounds_the_checkpoint_time() {
     // On Flink, the checkpoint time levels off at 9.0 s, and unaligned ones take at most 0.16 s.
     let longest = |more| job("", &format!("{OVERLOAD} {more}")).metrics["commit_ms_max"];
@@ -133,6 +137,7 @@ fn an_unaligned_checkpoint_restores_the_records_that_it_overtook() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn tolerable_failures_are_counted_again_after_a_restart() {
     // Flink had 19 expired checkpoints and 6 restarts.
     let settings =
@@ -142,6 +147,7 @@ fn tolerable_failures_are_counted_again_after_a_restart() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_trigger_that_times_out_is_not_counted() {
     let freeze = "{ at = '12s', freeze = 'worker2', for = '38s' }";
     let names = ["checkpoints_expired", "job_restarts"];
@@ -157,6 +163,7 @@ fn a_restart_waits_until_a_frozen_worker_is_lost() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_frozen_worker_stops_its_peer_only_at_an_aligned_barrier() {
     let duplicates = |more| {
         let settings = format!("duration=70s input.keys=100 {more}");
@@ -180,6 +187,7 @@ fn the_synchronous_phase_counts_towards_the_timeout() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn checkpoints_resume_after_storage_errors() {
     // Flink had 3 restarts, or none when tolerating 5 failures, and completed 10 or 11 checkpoints.
     let errors = "{ at = '19s', write_error = 'coordinators', for = '12s' }";
@@ -191,6 +199,7 @@ fn checkpoints_resume_after_storage_errors() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn only_the_failed_region_of_a_job_without_a_shuffle_restarts() {
     let region = job(KILL, "job.count=false");
     let full = job(KILL, "job.count=false flink.jobmanager.execution.failover-strategy=full");
@@ -200,6 +209,7 @@ fn only_the_failed_region_of_a_job_without_a_shuffle_restarts() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_job_survives_its_coordinator_only_with_high_availability() {
     let (kill, input) =
         ("{ at = '12s', kill = 'coordinators', restart_after = '5s' }", "input.records=700");
@@ -213,6 +223,7 @@ fn a_job_survives_its_coordinator_only_with_high_availability() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_poison_record_stops_every_engine() {
     let flink = job("", "job.poison=100");
     assert!(flink.headline().contains("restart loop") && flink.metrics["in_flight"] > 0);
@@ -225,6 +236,7 @@ fn a_poison_record_stops_every_engine() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_stopped_streams_instance_commits_but_stays_in_its_group() {
     let settings = "duration=70s engine=kafka-streams streams.statestore.cache.max.bytes=0";
     let stopped = job("{ at = '12s', stop = 'worker2' }", settings);
@@ -234,6 +246,7 @@ fn a_stopped_streams_instance_commits_but_stays_in_its_group() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn stopped_clients_neither_lose_nor_repeat_records() {
     let consumer = job("{ at = '12s', stop = 'consumers', restart_after = '1s' }", "");
     assert_eq!(consumer.metrics["delivered"], 300);
@@ -252,6 +265,7 @@ fn a_killed_broker_keeps_its_page_cache() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_new_spark_query_skips_existing_records() {
     let late = "fault=[{ at = '0s', kill = 'coordinators', restart_after = '9950ms' }]";
     for (start, skipped) in [("latest", 50), ("earliest", 0)] {
@@ -262,6 +276,7 @@ fn a_new_spark_query_skips_existing_records() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_kafka_version_and_group_protocol_reach_the_clients() {
     let median = |settings| job("", settings).metrics["latency_p50_ns"];
     // In Kafka 4.1, the input's producer and the job's producer each linger for 5 ms by default.

@@ -44,6 +44,7 @@ fn row(recording: &Value) -> String {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_simulation_agrees_and_each_page_has_the_current_figures() {
     let (code, output, page) = validate(&["--json"]);
     assert_eq!(code, 0, "{}", validate(&[]).1);
@@ -81,6 +82,7 @@ fn the_simulation_agrees_and_each_page_has_the_current_figures() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_wrong_setting_is_rejected() {
     let wrong = "kafka.broker.broker.session.timeout.ms=6000";
     let (code, output, _) = validate(&["kafka-leader-killed", "--runs", "3", "--set", wrong]);

@@ -20,6 +20,7 @@ fn metrics<const N: usize>(text: &str, set: &[&str], names: [&str; N]) -> [i64; 
 }
 
 #[test]
+#[ignore = "full tier"]
 fn every_case_file_passes() {
     for (folder, count) in [("akka", 9), ("services", 3), ("dht", 1), ("message-queue", 1)] {
         let files = fs::read_dir(root().join("tests/cases/products").join(folder)).unwrap();
@@ -33,6 +34,7 @@ fn every_case_file_passes() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_short_stable_after_survives_a_crash_on_every_seed() {
     let text = include_str!("../../cases/products/akka/akka-short-stable-after.toml");
     for seed in 0..10 {

@@ -49,6 +49,7 @@ fn case(name: &str) -> String {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn calls_fail_within_seconds_without_a_quorum() {
     let head = traced(&case("quorum-loss-no-errors"), &[]).head;
     let calls = head.operations;
@@ -58,6 +59,7 @@ fn calls_fail_within_seconds_without_a_quorum() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn stalled_followers_and_frozen_hosts_behave_as_measured() {
     for name in ["stalled-followers", "pause-keeps-sessions"] {
         let head = traced(&case(name), &[]).head;
@@ -66,6 +68,7 @@ fn stalled_followers_and_frozen_hosts_behave_as_measured() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_java_client_gives_up_as_recorded() {
     let fault = |more| {
         format!("fault=[{{ at = '3s', kill = 'n1' }}, {{ at = '6s', kill = 'n2' }}, {more}]")
@@ -91,6 +94,7 @@ fn the_java_client_gives_up_as_recorded() {
 /// The measured times also include the time that the JVM takes to exit, so the simulated times must
 /// be shorter.
 #[test]
+#[ignore = "full tier"]
 fn the_clients_of_a_killed_follower_reconnect_over_a_second() {
     // The partition makes the client connect to a follower. Only followers forward writes, so the
     // fault on `Forward` kills the client's server.
@@ -131,6 +135,7 @@ fn a_rolling_restart_waits_until_each_server_serves() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn timeouts_match_the_recordings() {
     let pause = "fault=[{ every = '5s..9s', times = 1, pause = 'leader' }]";
     let crash = "fault=[{ every = '5s..9s', times = 1, crash = 'holder' }]";
@@ -147,6 +152,7 @@ fn timeouts_match_the_recordings() {
 
 /// The recorded sessions share one leader and one phase of its ticks, so they are not independent.
 #[test]
+#[ignore = "full tier"]
 fn recorded_expiries_lie_within_the_simulated_range() {
     let real = measured("session-expiry");
     let covers = |times: &[f64]| times.first() <= real.first() && real.last() <= times.last();
@@ -157,6 +163,7 @@ fn recorded_expiries_lie_within_the_simulated_range() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn times_without_processing_cost_are_lower_bounds() {
     let failover = after_fault(&["fault=[{ at = '5s', crash = 'leader' }]", NEXT_LEADER]);
     let until = |end| runs(&["zookeeper.hold_time=3s", end]).map(|run| run.head.virtual_ns);
@@ -174,6 +181,7 @@ fn times_without_processing_cost_are_lower_bounds() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn servers_grant_a_timeout_within_their_limits() {
     for (requested, limit, granted) in [
         (300, "syncLimit=5", 400.0),

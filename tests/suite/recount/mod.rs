@@ -96,6 +96,7 @@ fn compare(
 }
 
 #[test]
+#[ignore = "full tier"]
 fn kafka_reports_the_lag_loss_and_stalls_in_its_trace() {
     let variants: [&[&str]; 5] = [
         &[],
@@ -116,6 +117,7 @@ fn kafka_reports_the_lag_loss_and_stalls_in_its_trace() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_pipeline_reports_the_lag_loss_and_stalls_in_its_trace() {
     // In the first three variants, the pipeline drains before the run ends.
     let variants: [&[&str]; 5] = [

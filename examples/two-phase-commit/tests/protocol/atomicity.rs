@@ -2,12 +2,14 @@ use rehearsal::essentials::*;
 use two_phase_commit::ENTRY;
 
 #[test]
+#[ignore = "full tier"]
 fn transactions_are_atomic() {
     let coverage = Scenarios::new(ENTRY).try_check().unwrap_or_else(|failure| panic!("{failure}"));
     assert!(coverage.is_complete(), "{coverage}");
 }
 
 #[test]
+#[ignore = "full tier"]
 fn announcing_before_logging_is_found() {
     for seed in 0..10 {
         let test = Scenarios::new(ENTRY).bug("announce-before-logging").seed(seed);
@@ -22,6 +24,7 @@ fn announcing_before_logging_is_found() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn sparing_the_coordinator_hides_the_bug_and_is_reported() {
     let test = Scenarios::new(ENTRY).bug("announce-before-logging").spare("coordinators");
     assert_eq!(test.cases(32).try_check().unwrap().missed_roles, ["coordinators"]);

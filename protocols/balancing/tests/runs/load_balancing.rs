@@ -159,6 +159,7 @@ fn a_refused_check_releases_connection_slots() {
 /// Ten single-slot backends without a queue form an M/M/10/10 system. At an offered load of 5, the
 /// Erlang B formula gives a loss probability of 0.0184.
 #[test]
+#[ignore = "full tier"]
 fn nginx_skips_full_backends_and_matches_erlang_b() {
     for policy in POLICIES {
         let config = json!({ "profile": "nginx-1.22", "policy": policy, "max_connections": 1 });
@@ -255,6 +256,7 @@ fn refused_requests_match_haproxy_and_nginx() {
 /// selection gives M/M/1 queues and round robin E10/M/1 queues. The other values are from
 /// independent simulations.
 #[test]
+#[ignore = "full tier"]
 fn mean_latencies_match_queueing_theory() {
     for (policy, choices, expected, within) in [
         ("random", 1, 10.0, 0.15),
@@ -274,6 +276,7 @@ fn mean_latencies_match_queueing_theory() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn invariants_hold_under_faults() {
     for policy in ["round_robin", "least_connections", "shortest_queue", "power_of_d", "peak_ewma"]
     {

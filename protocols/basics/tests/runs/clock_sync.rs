@@ -73,6 +73,7 @@ fn a_clock_offset_is_estimated_exactly() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn error_bound_holds_while_clocks_drift_jump_and_freeze() {
     let all = || Target::Nodes(vec![NodeId(0), NodeId(1), NodeId(2)]);
     let at = |s: u64, lasts: u64, fault| {

@@ -11,6 +11,7 @@ mod rpc {
     }
 
     #[test]
+    #[ignore = "full tier"]
     fn it_holds_under_faults() {
         assert_holds_under_faults(entry(), &[3, 4], &json!({ "timeout": "30ms" }));
     }
@@ -34,6 +35,7 @@ mod clocks {
     }
 
     #[test]
+    #[ignore = "full tier"]
     fn it_holds_under_faults() {
         assert_holds_under_faults(entry(), &[3, 1], &json!({}));
     }
@@ -63,6 +65,7 @@ mod heartbeat {
     }
 
     #[test]
+    #[ignore = "full tier"]
     fn it_holds_under_faults() {
         assert_holds_under_faults(entry(), &[3, 1], &short_timeout());
     }

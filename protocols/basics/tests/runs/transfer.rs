@@ -169,6 +169,7 @@ fn faulty_plan(acks: &str, window: u32) -> Plan {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn packets_are_accepted_exactly_once_under_faults() {
     for (acks, window) in [("each", 0), ("each", 3), ("cumulative", 0), ("cumulative", 4)] {
         let record = (transfer().run)(&faulty_plan(acks, window), 1, &RunOptions::QUIET);

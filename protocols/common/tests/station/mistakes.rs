@@ -81,6 +81,7 @@ fn check(mistake: &str, truth: f64, reported: f64, measure: impl Fn(u64) -> f64)
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_correct_measurement_passes() {
     let (gap, service) = distributions();
     let measure = long_run(|g, s| (gap.draw(g), service.draw(s)));
@@ -89,6 +90,7 @@ fn a_correct_measurement_passes() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn sampling_errors_are_detected() {
     let (gap, service) = distributions();
     let mean_gap = (UNIT as f64 / LOAD) as u64;
@@ -106,6 +108,7 @@ fn sampling_errors_are_detected() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn averaging_errors_are_detected() {
     let (gap, service) = distributions();
     let draw = |g, s| (gap.draw(g), service.draw(s));
@@ -130,6 +133,7 @@ fn averaging_errors_are_detected() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn arrival_averages_differ_from_time_averages() {
     let (_, service) = distributions();
     let draw = |_, s| ((UNIT as f64 / LOAD) as u64, service.draw(s));

@@ -117,6 +117,7 @@ fn discipline(discipline: Discipline) -> StationConfig {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn mm1_matches_theory() {
     let run = Run::new(servers(1), 0.5, &exponential(1.0), 40_000);
     check("M/M/1 .5: W", 2.0, 0.03, |seed| run.mean(seed, |ended| Some(sojourn(ended))));
@@ -133,6 +134,7 @@ fn mm1_matches_theory() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn constant_service_times_halve_the_wait() {
     let run = |load, jobs| Run::new(servers(1), load, &Distribution::Constant(span(1.0)), jobs);
     for (load, expected, jobs) in [(0.5, 0.5, 20_000), (0.8, 2.0, 60_000)] {
@@ -145,6 +147,7 @@ fn constant_service_times_halve_the_wait() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn mg1_waits_match_pollaczek_khinchine() {
     // The Pollaczek-Khinchine formula gives a mean wait of load (1 + scv) / (2 (1 - load)).
     let lognormal = Distribution::Lognormal { median: span(0.606_531), p99: span(6.210_7) };
@@ -160,6 +163,7 @@ fn mg1_waits_match_pollaczek_khinchine() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn mmc_waits_match_erlang_c() {
     for (count, load, p_wait, expected) in
         [(2, 0.8, 0.711111, 1.77778), (4, 0.7, 0.428654, 0.357212)]
@@ -178,6 +182,7 @@ fn loss(run: &Run, seed: u64) -> f64 {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn loss_without_a_queue_matches_erlang_b() {
     for (count, expected) in [(1, 0.5), (5, 0.284868), (10, 0.214582)] {
         let config = StationConfig { room: Some(count), ..servers(count) };
@@ -189,6 +194,7 @@ fn loss_without_a_queue_matches_erlang_b() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn loss_with_a_finite_queue_matches_mm1k() {
     for (load, room, expected) in
         [(0.8, 5, 0.0888195), (1.0, 10, 0.0909091), (1.2, 10, 0.192586), (2.0, 5, 0.507937)]
@@ -200,6 +206,7 @@ fn loss_with_a_finite_queue_matches_mm1k() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn processor_sharing_slowdown_depends_only_on_the_load() {
     // One job in ten is eleven times as long as the others.
     let law = mixture([
@@ -239,6 +246,7 @@ fn round_robin(seed: u64, n: usize, load: f64, jobs: usize) -> f64 {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn round_robin_matches_erlang_arrivals() {
     for (n, expected) in [(2, 3.84398), (10, 2.92227)] {
         check("E_n/M/1 .8: W", expected, 0.05, |seed| round_robin(seed, n, 0.8, 50_000));
@@ -246,6 +254,7 @@ fn round_robin_matches_erlang_arrivals() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn priority_waits_match_cobham() {
     let run = Run::new(discipline(Discipline::Priority), 0.7, &exponential(1.0), 60_000);
     for (is_low_priority, expected) in [(false, 1.07692), (true, 3.58974)] {

@@ -29,6 +29,7 @@ fn a_healthy_cluster_elects_once_and_answers_everything() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn safe_and_live_under_leader_faults() {
     let tables = [
         (3, json!({})),
@@ -47,6 +48,7 @@ fn safe_and_live_under_leader_faults() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn replicates_an_append_only_log() {
     fn log() -> &'static Entry {
         &rehearsal_protocols_consensus::entries::MULTI_PAXOS_LOG
@@ -61,6 +63,7 @@ fn replicates_an_append_only_log() {
 
 /// With non-intersecting quorums, each half of a partitioned cluster can choose its own value.
 #[test]
+#[ignore = "full tier"]
 fn non_intersecting_quorums_violate_agreement() {
     let halves = |names: [u32; 2]| vec![Target::Nodes(names.map(NodeId).to_vec())];
     let cut = Fault::Partition(vec![halves([0, 1]), halves([2, 3])]);

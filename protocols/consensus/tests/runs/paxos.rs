@@ -14,6 +14,7 @@ fn entry() -> &'static Entry {
 
 /// Acceptors and proposers crash and restart in turn.
 #[test]
+#[ignore = "full tier"]
 fn safe_and_live_under_crashes() {
     let crash = |n: u32| {
         let at = SimTime::ZERO + Span::millis(2_000 + u64::from(n) * 370);

@@ -28,6 +28,7 @@ fn run(entry: &Entry, counts: &[u32], seed: u64) -> Record {
 
 /// Equal digests mean that both runs have the same events at the same times.
 #[test]
+#[ignore = "full tier"]
 fn embedding_raft_does_not_change_its_digest() {
     for seed in 0..20 {
         let (alone, embedded) = (run(raft(), &[5, 4], seed), run(controller(), &[5, 4, 0], seed));
@@ -38,6 +39,7 @@ fn embedding_raft_does_not_change_its_digest() {
 
 /// The commands to brokers are extra traffic, which must not affect Raft's elections or log.
 #[test]
+#[ignore = "full tier"]
 fn broker_commands_do_not_affect_elections() {
     for seed in 0..20 {
         let (alone, embedded) = (run(raft(), &[5, 4], seed), run(controller(), &[5, 4, 3], seed));

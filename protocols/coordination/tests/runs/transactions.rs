@@ -24,6 +24,7 @@ fn cluster(mode: &str, faults: Vec<PlannedFault>) -> Plan {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn every_mode_resolves_all_transactions_after_crashes() {
     for (mode, recovery) in [
         ("2pc", "presumed_aborts"),

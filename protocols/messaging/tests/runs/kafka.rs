@@ -12,6 +12,7 @@ fn metrics(scenario: &str, settings: &[&str]) -> BTreeMap<Cow<'static, str>, i64
 }
 
 #[test]
+#[ignore = "full tier"]
 fn retention_bounds_broker_memory() {
     let batches = |seconds: u32, retention: i32| {
         let settings = [
@@ -29,6 +30,7 @@ fn retention_bounds_broker_memory() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_full_buffer_and_an_expired_batch_fail_without_loss() {
     let full = "kafka.producer={buffer.memory=50000,max.block.ms=10}";
     for limit in [full, "kafka.producer={delivery.timeout.ms=1000,request.timeout.ms=1000}"] {
@@ -111,6 +113,7 @@ fn a_restarted_controller_continues_from_the_latest_metadata() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_largest_topic_survives_a_broker_crash() {
     let text = "protocol = 'kafka'\nduration = '6s'\ncluster = { brokers = 4, consumers = 2 }\n\
         workload = { rate = '20/s', keys = 100000, stop = '3s' }\n\

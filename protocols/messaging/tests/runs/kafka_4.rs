@@ -19,6 +19,7 @@ fn group(faults: &str, settings: &[&str]) -> impl Fn(&str) -> i64 + use<> {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_written_value_overrides_the_default_of_the_version() {
     let latency = |settings: &[&str]| head("", settings).metrics["latency_p50_ns"];
     let (old, new) = (latency(&[]), latency(&["kafka.version=4.0.1"]));
@@ -38,6 +39,7 @@ fn an_unknown_version_is_refused_even_without_quotes() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_member_that_stops_hands_over_without_a_repeat() {
     let manual = ["kafka.consumer.enable.auto.commit=false", "kafka.sink.process_time=10ms"];
     for settings in [&[][..], &manual, &["kafka.consumer.group.remote.assignor=range"]] {
@@ -59,6 +61,7 @@ fn a_frozen_member_is_fenced_after_the_brokers_session_timeout() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_static_member_can_return_only_if_it_left() {
     let restart = |action| {
         let fault = format!("{{ at = '7s', {action} = 'consumer1', restart_after = '2s' }}");
@@ -77,6 +80,7 @@ fn a_group_survives_the_failover_of_its_coordinator() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn by_duration_skips_only_older_records() {
     let skipped = |reset| {
         let delay = "kafka.broker.group.initial.rebalance.delay.ms=10000";
@@ -88,6 +92,7 @@ fn by_duration_skips_only_older_records() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_member_that_does_not_revoke_is_fenced_after_its_rebalance_timeout() {
     // consumer1 is killed during a long poll, after a heartbeat asked it to revoke. Its session
     // outlasts the run.

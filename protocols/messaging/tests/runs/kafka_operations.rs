@@ -17,6 +17,7 @@ pub(crate) fn head(faults: &str, settings: &[&str]) -> RunSummary {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn every_role_stops_without_a_stall_a_loss_or_a_repeat() {
     let transactions = ["kafka.producer.transactional.id=a", "kafka.source.commit_interval=500ms"];
     let manual = ["kafka.consumer.enable.auto.commit=false", "kafka.sink.process_time=10ms"];
@@ -33,6 +34,7 @@ fn every_role_stops_without_a_stall_a_loss_or_a_repeat() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_static_member_keeps_its_partitions_when_it_stops() {
     let stall = |setting| {
         let head = head("{ at = '7s', stop = 'consumer1' }", &["cluster.consumers=2", setting]);
@@ -43,6 +45,7 @@ fn a_static_member_keeps_its_partitions_when_it_stops() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_consumer_revokes_its_partitions_when_it_closes() {
     let revoked = |fault| head(fault, &[]).metrics["partitions_revoked"];
     assert_eq!(revoked("{ at = '7s', stop = 'consumer1' }"), 3);
@@ -50,6 +53,7 @@ fn a_consumer_revokes_its_partitions_when_it_closes() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_stopping_controller_hands_over_at_once() {
     let stall = |action| {
         let faults = format!(
@@ -74,6 +78,7 @@ fn only_a_clean_shutdown_keeps_a_broker_eligible() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn leaders_keep_serving_without_a_controller_quorum() {
     let quorum = "{ at = '3s', kill = ['controller1', 'controller2'] }";
     let idle = head(quorum, &[]).metrics;
@@ -113,6 +118,7 @@ fn a_reassignment_waits_for_its_new_broker() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_bound_on_a_reassignment_needs_one_that_finished() {
     let settings = [
         "cluster.brokers=4",
@@ -141,6 +147,7 @@ fn each_size_limit_rejects_records() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_call_has_failed_only_if_all_its_records_were_refused() {
     // A segment has room for a batch of two records.
     let settings = [
@@ -167,6 +174,7 @@ fn a_send_that_times_out_while_blocked_has_failed() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn only_closed_segments_expire_or_are_compacted_while_writes_continue() {
     for (policy, metric) in
         [("delete", "records_lost_by_retention"), ("compact", "records_compacted")]
@@ -220,6 +228,7 @@ fn a_write_that_the_isr_shrink_overtakes_waits_and_uses_no_retries() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_write_waits_if_it_arrives_while_the_brokers_apply_the_isr_shrink() {
     // Writes are 33 ms apart, and the next one follows the stop by 13 ms.
     let failed = |setting| {
@@ -236,6 +245,7 @@ fn a_write_waits_if_it_arrives_while_the_brokers_apply_the_isr_shrink() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_failover_waits_until_the_brokers_learn_of_the_election() {
     let failover = |delay: &str| {
         let setting = format!("kafka.metadata_delay={delay}");

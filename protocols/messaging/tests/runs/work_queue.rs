@@ -9,6 +9,7 @@ fn entry() -> &'static Entry {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn invariants_hold_under_faults() {
     assert_holds_under_faults(entry(), &[2, 3], &json!({ "timeout": "30ms" }));
 }

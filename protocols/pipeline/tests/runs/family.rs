@@ -9,6 +9,7 @@ fn every_protocol_runs_under_faults() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn planted_bugs_are_detected() {
     scenarios::detect_planted_bugs(ALL);
 }

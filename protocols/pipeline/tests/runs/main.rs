@@ -53,6 +53,7 @@ fn crash(node: NodeId, millis: u64, restarts: bool) -> PlannedFault {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn every_record_is_delivered_or_filtered() {
     for (engine, count) in ENGINES.into_iter().flat_map(|engine| [(engine, true), (engine, false)])
     {

@@ -98,6 +98,7 @@ fn restart(fault: &str, settings: &str, mix: &str, property: &str) -> RunSummary
 }
 
 #[test]
+#[ignore = "full tier"]
 fn visibility_holds_only_if_no_read_missed_a_write() {
     let run = |fault, sync| {
         let settings = format!("write_consistency = 'QUORUM'\ncommitlog_sync = '{sync}'");
@@ -130,6 +131,7 @@ fn visibility_is_still_checked_after_a_restart_with_a_periodic_log() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn agreement_holds_only_if_no_transactions_conflict() {
     let verdict =
         |fault| restart(fault, "write_consistency = 'SERIAL'", "put = 1", "lwt_agreement").verdict;

@@ -20,16 +20,19 @@ fn check_cases(folder: &str, count: usize) {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_driver_hints_and_commit_log_behave_as_measured() {
     check_cases("differ", 15);
 }
 
 #[test]
+#[ignore = "full tier"]
 fn replica_failures_behave_as_measured() {
     check_cases("agree", 6);
 }
 
 #[test]
+#[ignore = "full tier"]
 fn throttles_and_stalls_behave_as_in_the_source() {
     check_cases("source", 5);
 }

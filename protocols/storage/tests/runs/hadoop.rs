@@ -20,6 +20,7 @@ fn slow_disks_cause_no_timeouts() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn only_a_finished_repair_has_a_duration() {
     for (faults, verdict) in [
         ("{ at = '5s', crash = 'n1' }", RunVerdict::Pass),

@@ -23,11 +23,13 @@ fn check_cases(folder: &str, count: usize, failing: &[&str]) {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn timeouts_repair_and_safe_mode_behave_as_measured() {
     check_cases("agree", 7, &[]);
 }
 
 #[test]
+#[ignore = "full tier"]
 fn pipelines_retries_and_failovers_behave_as_measured() {
     check_cases("differ", 14, &["only-namenode-errors.toml", "three-datanodes-small-append.toml"]);
 }

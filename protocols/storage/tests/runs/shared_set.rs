@@ -10,6 +10,7 @@ fn entry() -> &'static Entry {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn invariants_hold_under_faults() {
     assert_holds_under_faults(entry(), &[4, 4], &json!({ "timeout": "30ms" }));
 }

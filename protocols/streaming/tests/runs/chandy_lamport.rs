@@ -14,6 +14,7 @@ fn entry() -> &'static Entry {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn invariants_hold_under_faults() {
     assert_holds_under_faults(entry(), &[4], &json!({ "resend": "50ms" }));
 }
@@ -52,6 +53,7 @@ fn run(config: &Value, order: Order) -> RunSummary {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_snapshot_takes_one_marker_for_each_channel() {
     for (channels, count) in [(json!("complete"), 20), (json!("ring"), 5), (json!("line"), 8)] {
         let head = run(&json!({ "channels": channels }), Order::Reordering);
@@ -63,6 +65,7 @@ fn a_snapshot_takes_one_marker_for_each_channel() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn snapshots_are_wrong_without_fifo_channels() {
     let config = json!({ "transport": "network" });
     let head = run(&config, Order::Fifo);

@@ -54,6 +54,7 @@ fn run(plan: &Plan, seed: u64) -> RunSummary {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn traced_workers_show_the_edges_of_the_job() {
     let record = (entry().run)(&job(|_| {}), 1, &RunOptions::TRACED);
     let shown_edges: Vec<String> =
@@ -92,6 +93,7 @@ fn holds(plan: &Plan, seeds: u64) -> Vec<RunSummary> {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn every_word_counts_once_though_a_worker_crashes() {
     for unaligned in [false, true] {
         let plan = job(|table| table["checkpointing"]["unaligned"] = json!(unaligned));
@@ -105,6 +107,7 @@ fn every_word_counts_once_though_a_worker_crashes() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn at_least_once_counts_some_words_again() {
     let plan = job(|table| table["checkpointing"]["mode"] = json!("at-least-once"));
     let heads = holds(&plan, 10);
@@ -120,6 +123,7 @@ fn without_checkpoints_a_crash_ends_the_job() {
 
 /// The job has two disconnected pipelines, so region failover restarts only the one that failed.
 #[test]
+#[ignore = "full tier"]
 fn region_failover_restarts_only_connected_tasks() {
     let parts = |failover: &str| {
         let plan = job(|table| {
@@ -141,6 +145,7 @@ fn region_failover_restarts_only_connected_tasks() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_job_scales_up_and_down_through_savepoints() {
     let plan = job(|table| {
         table["savepoints"] = json!(["2s", "7s"]);
@@ -154,6 +159,7 @@ fn a_job_scales_up_and_down_through_savepoints() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn all_execution_modes_give_the_same_results() {
     let executions =
         [json!("streaming"), json!({ "micro_batch": { "every": "1s" } }), json!("batch")];
@@ -171,6 +177,7 @@ fn all_execution_modes_give_the_same_results() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn incremental_snapshots_restore_the_full_state() {
     let plan = job(|table| {
         table["checkpointing"]["incremental"] = json!(true);
@@ -220,6 +227,7 @@ fn plan_exposing(slug: &str) -> Plan {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn planted_bugs_are_found() {
     for (index, BugInfo { slug, property, .. }) in (entry().bugs)().into_iter().enumerate() {
         let mut plan = plan_exposing(slug);

@@ -28,6 +28,7 @@ where
 }
 
 #[test]
+#[ignore = "full tier"]
 fn engines_agree_with_exhaustive_search() {
     let count = case_count(150_000);
     let (mut passed, mut answers) = (0, [0; 8]);

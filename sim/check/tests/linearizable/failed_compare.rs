@@ -148,6 +148,7 @@ fn format_call(call: &Call<Action, bool>) -> String {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn list_comparisons_agree_with_exhaustive_search() {
     let count = case_count(60_000);
     let (mut passed, mut answers) = (0, [0; 2]);

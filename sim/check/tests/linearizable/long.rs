@@ -83,11 +83,13 @@ fn a_history_with_many_keys_is_decided() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn one_key_with_many_clients_is_decided() {
     check(50, 1, 2_000);
 }
 
 #[test]
+#[ignore = "full tier"]
 fn one_key_with_few_clients_is_decided() {
     check(5, 1, 5_000);
 }

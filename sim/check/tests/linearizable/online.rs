@@ -39,6 +39,7 @@ fn final_status<M: Sequential<Operation = Op, Reply = Reply>>(log: &Log) -> Onli
 }
 
 #[test]
+#[ignore = "full tier"]
 fn online_checking_agrees_with_exhaustive_search() {
     let (mut passed, count) = (0, 20_000);
     for seed in 0..count {
@@ -65,6 +66,7 @@ fn online_checking_agrees_with_exhaustive_search() {
 
 /// Runs a million operations with unique writes, four of them open at a time.
 #[test]
+#[ignore = "full tier"]
 fn memory_stays_bounded_in_a_long_run() {
     let mut online = Online::<FullHints>::new(Budget::default());
     let mut state = None;

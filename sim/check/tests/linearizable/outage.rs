@@ -178,6 +178,7 @@ fn outages_with_64_open_operations_are_decided() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn outages_with_200_open_operations_are_decided() {
     outages(200, rounds(1));
 }

@@ -31,6 +31,7 @@ pub(crate) fn case_count(default: u64) -> u64 {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn small_histories_agree_with_exhaustive_search() {
     let count = case_count(30_000);
     let mut passed = 0;
@@ -65,6 +66,7 @@ fn small_histories_agree_with_exhaustive_search() {
 /// These histories are too large for exhaustive search, so compare models with different hints
 /// instead.
 #[test]
+#[ignore = "full tier"]
 fn hints_do_not_change_the_verdict_on_larger_histories() {
     let count = case_count(40_000) / 10;
     let (mut passed, mut undecided) = (0, 0);

@@ -176,6 +176,7 @@ fn identifiers_must_be_unique() {
 
 /// The Jepsen-style checkers must report a violation only for a non-linearizable history.
 #[test]
+#[ignore = "full tier"]
 fn jepsen_checkers_reject_only_non_linearizable_histories() {
     let (mut blamed, mut missed) = (0, 0);
     for seed in 0..20_000 {

@@ -101,16 +101,19 @@ fn put_or_take(rng: &mut Rng, variant: u64, serial: u64) -> QueueOp {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn queues() {
     compare::<Queue>("queue", (25, 0), |rng, variant, serial, _| put_or_take(rng, variant, serial));
 }
 
 #[test]
+#[ignore = "full tier"]
 fn stacks() {
     compare::<Stack>("stack", (25, 1), |rng, variant, serial, _| put_or_take(rng, variant, serial));
 }
 
 #[test]
+#[ignore = "full tier"]
 fn priority_queues() {
     let operation = |rng: &mut Rng, variant, serial, _| put_or_take(rng, variant, serial);
     compare::<PriorityQueue>("priority queue", (25, 1), operation);
@@ -131,6 +134,7 @@ fn sets() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn grow_only_sets() {
     compare::<Set>("growing set", (25, 5), |rng, variant, serial, _| {
         match rng.chance(20 + variant % 60) {
@@ -142,6 +146,7 @@ fn grow_only_sets() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn counters() {
     compare::<Counter>("counter", (25, 20), |rng, variant, _, _| {
         let unit = [1, 2, -3][usize::try_from(variant % 3).unwrap()];
@@ -156,6 +161,7 @@ fn counters() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn locks() {
     compare::<Lock>("lock", (15, 35), |rng, variant, _, client| {
         let holder = if variant % 5 == 0 && rng.chance(5) { 0 } else { client };
@@ -167,6 +173,7 @@ fn locks() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn containers_with_peek_match_exhaustive_search() {
     let operation = |rng: &mut Rng, _: u64, serial: u64, _: u64| match rng.below(10) {
         0..4 => ContainerOp::Update(QueueOp::Put(rng.below(100) * 100 + serial)),

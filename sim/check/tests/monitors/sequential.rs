@@ -165,6 +165,7 @@ fn an_exhausted_budget_is_inconclusive() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn register_histories_agree_with_exhaustive_search() {
     let count = case_count(30_000);
     let mut passed = 0;
@@ -230,6 +231,7 @@ fn corrupt_reads(rng: &mut Rng, log: &mut Log<ThreeRegisters>, changes: u64) {
 /// Saturation applies neither to queues nor to registers without hints, so these exercise the
 /// backtracking search.
 #[test]
+#[ignore = "full tier"]
 fn other_models_agree_with_exhaustive_search() {
     let count = case_count(10_000);
     let mut passed = [0, 0];

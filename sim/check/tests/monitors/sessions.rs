@@ -222,6 +222,7 @@ fn never_goes_back(calls: &[&Call<RegisterOp, RegisterReply>], order: &[u64]) ->
 }
 
 #[test]
+#[ignore = "full tier"]
 fn small_histories_agree_with_exhaustive_search() {
     let count = case_count(40_000);
     let mut passed = 0;

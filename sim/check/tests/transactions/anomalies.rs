@@ -261,6 +261,7 @@ fn unsupported_histories_are_inconclusive() {
 
 /// Uses histories from correct stores that are too large for exhaustive search.
 #[test]
+#[ignore = "full tier"]
 fn correct_stores_have_no_anomalies() {
     let (mut unproven, mut unordered) = (0, 0);
     let count = case_count(100_000) / 10;

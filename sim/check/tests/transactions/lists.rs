@@ -51,6 +51,7 @@ fn is_complete(log: &Transactions) -> bool {
 
 #[test]
 #[allow(clippy::too_many_lines)] // one line for each anomaly
+#[ignore = "full tier"]
 fn list_append_agrees_with_exhaustive_search() {
     let count = case_count(30_000);
     let (mut passed, mut complete, mut strict, mut proven, mut snapshots) = (0, 0, 0, 0, 0);

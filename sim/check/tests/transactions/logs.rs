@@ -171,6 +171,7 @@ fn dependency_cycles_between_log_transactions_are_detected() {
 
 /// Simulates a log service with atomic operations, followed by a poll of all records.
 #[test]
+#[ignore = "full tier"]
 fn a_correct_log_service_passes() {
     for seed in 0..case_count(100_000) / 10 {
         let mut rng = Rng(seed);

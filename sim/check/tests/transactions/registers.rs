@@ -98,6 +98,7 @@ pub(crate) const KINDS: [StoreKind; 4] = [
 ];
 
 #[test]
+#[ignore = "full tier"]
 fn registers_agree_with_exhaustive_search() {
     let count = case_count(20_000);
     let (mut passed, mut in_time, mut snapshots, mut by_search) = (0, 0, 0, 0);
@@ -160,6 +161,7 @@ fn registers_agree_with_exhaustive_search() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn weak_levels_agree_with_their_axioms() {
     let count = case_count(20_000);
     let mut held = [0; 3];

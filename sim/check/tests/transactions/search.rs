@@ -26,6 +26,7 @@ fn map_values(log: &Transactions, map: impl Fn(Option<u64>) -> Option<u64>) -> T
 }
 
 #[test]
+#[ignore = "full tier"]
 fn repeated_values_agree_with_the_oracles() {
     let (count, mut failures) = (case_count(3_000), 0);
     for seed in 0..count {
@@ -109,6 +110,7 @@ fn decides_every_level(transactions: u64) {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn histories_of_2_000_transactions_are_decided() {
     decides_every_level(2_000);
 }
@@ -121,6 +123,7 @@ fn histories_of_100_000_transactions_are_decided() {
 
 /// Only a long chain of dependencies on another key shows that the read is stale.
 #[test]
+#[ignore = "full tier"]
 fn a_read_that_is_thousands_of_transactions_stale_fails_without_real_time() {
     let mut txns: Vec<_> = (0..11_000_u64).map(|i| vec![r(1, i.checked_sub(1)), w(1, i)]).collect();
     txns[0].push(w(0, 1));

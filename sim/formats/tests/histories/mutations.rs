@@ -99,6 +99,7 @@ fn parse_and_check(text: &str, format: Option<Format>) -> (bool, bool) {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn damaged_histories_parse_or_report_a_position() {
     check_mutations(0..20_000);
 }
@@ -136,6 +137,7 @@ fn check_mutations(trials: std::ops::Range<usize>) {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn deeply_nested_and_long_inputs_do_not_overflow_or_hang() {
     for piece in [
         "[",

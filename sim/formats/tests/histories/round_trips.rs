@@ -81,6 +81,7 @@ fn random(rng: &mut Rng) -> History<Kv, Reply> {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn histories_keep_their_verdict_in_every_format() {
     let mut rng = Rng(11);
     let mut seen = std::collections::BTreeMap::new();

@@ -43,6 +43,7 @@ fn assert_close(dist: &Distribution, what: &str, drawn: u64, expected: f64) {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn quantiles_are_within_a_thousandth() {
     for dist in distributions() {
         if [lognormal(50_000, 50_000), normal(50_000, 0)].contains(&dist) {

@@ -61,6 +61,7 @@ fn distance(mut draws: Vec<u64>, cdf: impl Fn(f64) -> f64) -> f64 {
 
 /// 1.63 / sqrt(n) is the critical value of the Kolmogorov-Smirnov test at the 1% level.
 #[test]
+#[ignore = "full tier"]
 fn samples_pass_the_kolmogorov_smirnov_test() {
     for (owner, dist) in distributions().into_iter().enumerate() {
         let farthest = distance(draws(&dist, owner), |x| cdf(&dist, x));
@@ -71,6 +72,7 @@ fn samples_pass_the_kolmogorov_smirnov_test() {
 /// Shows that the Kolmogorov-Smirnov test has enough power to distinguish similar parameters, such
 /// as exponents 1.5 and 1.45.
 #[test]
+#[ignore = "full tier"]
 fn samples_fail_the_test_for_a_similar_distribution() {
     for (dist, neighbour) in [
         (pareto(1_000_000, 1.5), pareto(1_000_000, 1.45)),
@@ -100,6 +102,7 @@ fn assert_moments(what: &str, draws: &[f64], moment: impl Fn(u32) -> f64) {
 /// The standard error of the second moment depends on the fourth, so this excludes the Pareto
 /// distributions whose fourth moment is infinite.
 #[test]
+#[ignore = "full tier"]
 fn the_first_two_moments_match() {
     let mut distributions = distributions();
     distributions.retain(|dist| !dist.to_string().contains("pareto"));

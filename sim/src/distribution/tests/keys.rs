@@ -29,6 +29,7 @@ fn chi_square(dist: &KeyDistribution, weight: impl Fn(u64) -> f64) -> f64 {
 
 /// 148.2 is the critical chi-square value for 99 degrees of freedom at the 0.1% level.
 #[test]
+#[ignore = "full tier"]
 fn key_frequencies_pass_the_chi_square_test() {
     let even = chi_square(&KeyDistribution::Uniform { count: 100 }, |_| 1.0);
     assert!(even < 148.2, "{even}");

@@ -101,6 +101,7 @@ proptest! {
     /// Compares the empirical distribution of 4096 evenly spaced samples with the reference at a
     /// random point. Unlike the quantile test, this also covers mixtures.
     #[test]
+    #[ignore = "full tier"]
     fn empirical_cdf_matches_the_reference(dist in any_distribution(), at in 0..4096_usize) {
         prop_assert_eq!(dist.check(), Ok(()));
         let sampler = dist.compile();
@@ -117,6 +118,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "full tier"]
     fn means_match_the_reference(dist in any_distribution().prop_filter("a mean", has_exact_mean)) {
         let drawn = dist.compile().mean_units().unwrap() as f64 / 65_536.0;
         let mean = moment(&dist, 1);
@@ -132,6 +134,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "full tier"]
     fn no_sample_exceeds_the_maximum(dist in any_distribution(), bits: u64) {
         let max_sample = dist.max_sample() * 1.000_001 + 1.0;
         let sampler = dist.compile();

@@ -367,6 +367,7 @@ fn case() -> impl Strategy<Value = (u32, Plan, Vec<Move>)> {
 
 proptest! {
     #[test]
+    #[ignore = "full tier"]
     fn decisions_match_the_reference_model(
         seed: u64, (nodes, network, moves) in case(), crowd in 0u32..90,
     ) {

@@ -101,6 +101,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(1024))]
 
     #[test]
+    #[ignore = "full tier"]
     fn wheel_and_heap_match_a_sorted_map(moves in moves()) {
         let mut queues = Queues::default();
         moves.iter().for_each(|step| queues.take(step));
@@ -111,6 +112,7 @@ proptest! {
 
 /// Runs 100,000 events with ties, re-armed timers and timeouts like those of a real cluster.
 #[test]
+#[ignore = "full tier"]
 fn wheel_and_heap_agree_on_a_long_schedule() {
     let mut queues = Queues::default();
     let mut state = 1u64;

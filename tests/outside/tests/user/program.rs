@@ -24,6 +24,7 @@ fn own_scenarios_are_run_and_swept() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn failure_reports_name_this_binary() {
     let output = run(&["run", CRASHES, "--bug", "writes-again", "--seed", "1"], 1);
     assert!(output.contains("violated: written_once\n"), "{output}");
@@ -33,6 +34,7 @@ fn failure_reports_name_this_binary() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn own_protocols_are_listed_with_the_bundled_ones() {
     let protocols = run(&["list", "protocols"], 0);
     assert!(protocols.starts_with("register "), "{protocols}");

@@ -50,11 +50,13 @@ fn scenarios() -> FirstRoleScenarios {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn generated_scenarios_pass() {
     scenarios().cases(48).check(OWN);
 }
 
 #[test]
+#[ignore = "full tier"]
 fn the_planted_bug_is_found_and_minimized() {
     let failure = scenarios().bug("writes-again").without_regressions().try_check(OWN).unwrap_err();
     assert!(failure.contains("violated: written_once"), "{failure}");
@@ -63,6 +65,7 @@ fn the_planted_bug_is_found_and_minimized() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_failing_scenario_is_saved_and_replayed() {
     let folder = tempfile::tempdir().unwrap();
     let check = |scenarios: FirstRoleScenarios| scenarios.regressions(folder.path()).try_check(OWN);

@@ -41,6 +41,7 @@ fn shares(count: u32, virtual_nodes: u32, salt: u32) -> Vec<f64> {
 /// Shares follow a Beta distribution. For 1,000 servers with 1, 10 and 100 points each, Table 1 of
 /// Lamping & Veach (arXiv:1406.2294) gives standard deviations of .99791, .31518 and .09970.
 #[test]
+#[ignore = "full tier"]
 fn ring_shares_follow_the_beta_distribution() {
     let figures = [
         // Columns: servers, points per server, rings sampled, and the expected ratio of the largest
@@ -68,6 +69,7 @@ fn ring_shares_follow_the_beta_distribution() {
 
 /// Adding the n-th server moves 1/n of the keys, but 1 - 1/n with modulo hashing.
 #[test]
+#[ignore = "full tier"]
 fn a_new_server_moves_the_expected_share_of_keys() {
     let keys = 40_000;
     let joined = |make: fn(&[Server]) -> Box<dyn Placement>, from: u32, rings: u32| {
@@ -121,6 +123,7 @@ fn jump_matches_the_reference_vectors() {
 
 /// Shares differ by at most one entry, and removing a server reassigns few other entries.
 #[test]
+#[ignore = "full tier"]
 fn maglev_is_balanced_and_moves_few_extra_entries() {
     for (count, size, disrupted) in
         [(10, 1_009, 0.030), (100, 10_007, 0.0157), (100, SMALL_TABLE_SIZE, 0.0057)]
@@ -151,6 +154,7 @@ fn maglev_is_balanced_and_moves_few_extra_entries() {
 /// One point per server makes the ring as uneven as possible, so the maximum load always reaches
 /// the limit.
 #[test]
+#[ignore = "full tier"]
 fn bounded_loads_forward_the_expected_share_of_keys() {
     let figures =
         [(110, 0.40, 2.761), (125, 0.343, 1.379), (150, 0.2515, 0.6485), (200, 0.149, 0.2404)];
@@ -228,6 +232,7 @@ fn one_choice_gives_the_exact_maximum_load() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn more_choices_reduce_the_maximum_load() {
     for (d, mode, share) in [(1, 6, 0.625), (2, 3, 0.975), (3, 3, 0.886), (4, 2, 0.911)] {
         let (_, seen) = maximum(4_096, 4_096, d, 400);

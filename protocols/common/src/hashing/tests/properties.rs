@@ -118,6 +118,7 @@ proptest! {
     /// For the placements that are balanced by construction, each server's number of keys is within
     /// five standard deviations of the number that its weight predicts.
     #[test]
+    #[ignore = "full tier"]
     fn shares_follow_weights(mut servers in servers(), salt: u64) {
         servers[0] = Server::new(servers[0].id, 3);
         let total: u32 = servers.iter().filter(|server| server.present).map(|server| server.weight).sum();

@@ -114,6 +114,7 @@ fn damage_beyond_the_budget_preserves_safety() {
 
 /// The random disk faults detect both `damage-ignored` and `write-failure-ignored`.
 #[test]
+#[ignore = "full tier"]
 fn disk_faults_detect_the_disk_handling_bugs() {
     for bug in [2, 3] {
         let violated = |seed: u64| -> Option<Record> {

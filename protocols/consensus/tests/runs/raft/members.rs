@@ -101,6 +101,7 @@ fn membership_changes_are_safe_under_faults() {
 /// A removed server is not told about new leaders. If it kept redirecting clients to the last
 /// leader it knew, clients could loop between removed servers forever.
 #[test]
+#[ignore = "full tier"]
 fn removed_servers_cause_no_redirect_loop() {
     let mut plan = plan(raft(), &[5, 3], Vec::new());
     for membership in ["joint", "single-server"] {
@@ -119,6 +120,7 @@ fn removed_servers_cause_no_redirect_loop() {
 
 /// With `snapshot_tail`, a follower that is slightly behind receives entries instead of a snapshot.
 #[test]
+#[ignore = "full tier"]
 fn snapshot_tail_avoids_snapshot_transfers() {
     let cut = || Fault::Partition(vec![vec![Target::Nodes(vec![NodeId(4)])], vec![Target::Others]]);
     let faults = (0..10).map(|n| fault(3_000 + n * 1_000, 100, cut())).collect();

@@ -36,6 +36,7 @@ fn a_healthy_cluster_elects_once_and_answers_everything() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn safe_and_live_under_leader_faults() {
     for servers in [3, 5] {
         let plan = plan(raft(), &[servers, 4], leader_faults());
@@ -251,6 +252,7 @@ fn a_power_failure_finds_the_acknowledgement_before_the_sync() {
 /// cannot repair its log in the same term. If the leader retried immediately after each rejection,
 /// the two would exchange messages in a loop, and each duplicated message would start another loop.
 #[test]
+#[ignore = "full tier"]
 fn a_follower_that_lost_entries_causes_no_message_storm() {
     let forgets = fault(5_000, 10, Fault::Crash(Target::Nodes(vec![NodeId(1)])));
     let mut plan = plan(raft(), &[5, 4], vec![forgets]);

@@ -185,6 +185,7 @@ fn a_leadership_transfer_ends_the_lease() {
 /// A candidate needs three of five votes, and n5 is down. Too few voters have logs as short as
 /// those of n1 and n2, so only n3 or n4 can win.
 #[test]
+#[ignore = "full tier"]
 fn only_sufficiently_up_to_date_logs_win_elections() {
     let logs = json!({ "initial_logs": {
         "n1": [1], "n2": [1, 1], "n3": [1, 1, 1], "n4": [1, 1, 1, 1], "n5": [1, 1, 1, 1, 1]
@@ -206,6 +207,7 @@ fn only_sufficiently_up_to_date_logs_win_elections() {
 /// Initial logs are written only to an empty disk. Reloading them after a crash would lose the
 /// entries committed since.
 #[test]
+#[ignore = "full tier"]
 fn initial_logs_are_read_once() {
     let plan = with(&json!({ "initial_logs": { "n1": [1, 1, 1], "n2": [1], "n3": [1, 2] } }), 3);
     for seed in 0..6 {
@@ -218,6 +220,7 @@ fn initial_logs_are_read_once() {
 /// `timeout-drawn-once` and `vote-keeps-timer` affect only failover time. Two of three servers are
 /// up and the timeout range is narrow, so two fixed timeouts can split the vote repeatedly.
 #[test]
+#[ignore = "full tier"]
 fn timer_bugs_affect_failover_time_but_not_safety() {
     let mut plan = with(&json!({ "election_timeout": "150ms..170ms" }), 3);
     plan.workload = None;

@@ -187,6 +187,7 @@ fn compare(
 
 proptest! {
     #[test]
+    #[ignore = "full tier"]
     fn indexed_policies_match_their_linear_scans(
         shares in proptest::collection::vec(0u32..6, SERVERS),
         limit in prop_oneof![Just(u32::MAX), 1u32..4],
