@@ -8,7 +8,7 @@
 //! bug:
 //!
 //! ```text
-//! REHEARSAL_BUG=ack-before-sync PROPTEST_CASES=10000 cargo test --release --test main properties::random_faults
+//! REHEARSAL_BUG=ack-before-sync PROPTEST_CASES=10000 cargo test --release --test main properties::random_faults -- --include-ignored
 //! ```
 
 use std::cell::{Cell, RefCell};

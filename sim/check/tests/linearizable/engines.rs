@@ -1,7 +1,7 @@
 //! Compares each linearizability algorithm with exhaustive search.
 //!
 //! For more cases, run `REHEARSAL_HISTORIES=10000000 cargo test -p rehearsal-check
-//! linearizable::engines`.
+//! --release -- --include-ignored linearizable::engines`.
 
 use rehearsal_check::{Budget, Engine, Verdict, decide_object_with, linearizable_by};
 use rehearsal_core::service::{Operation, Outcome, Sequential};
