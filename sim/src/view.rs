@@ -24,6 +24,7 @@ pub struct View {
     /// Set during tracing. Fields then go to this compact buffer, and each log is reduced to its
     /// index range and commit index.
     packed: Option<PackedFields>,
+    caches: Vec<collections::TextCache>,
 }
 
 /// A log, displayed as a strip of cells. Traces store only its extent: `1..9, 4 committed`.

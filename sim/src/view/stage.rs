@@ -1,8 +1,8 @@
 //! Views that only the replay's stage draws. `reports/page/src/stage/declared.ts` reads them.
 
-use std::fmt::{Display, Write as _};
+use std::fmt::{self, Display, Write as _};
 
-use super::{INFALLIBLE_WRITE, View};
+use super::{INFALLIBLE_WRITE, MAX_FIELD_CHARS, View};
 
 /// The number of values or tasks that fit on a node.
 const MAX_ITEMS: usize = 4;
@@ -11,14 +11,18 @@ impl View {
     /// Shows a replica's most important values on its node, as `key = value`. Only the first four
     /// are used.
     pub fn values<K: Display, V: Display>(&mut self, values: impl IntoIterator<Item = (K, V)>) {
-        let lines = values.into_iter().map(|(key, value)| format!("{key} = {value}"));
-        self.stage_list("stage::values", &mut lines.take(MAX_ITEMS));
+        let mut values = values.into_iter();
+        self.stage_list("stage::values", &mut |text| {
+            values.next().map(|(key, value)| write!(text, "{key} = {value}"))
+        });
     }
 
     /// Shows the tasks that a worker runs. Only the first four are used.
     pub fn tasks(&mut self, tasks: impl IntoIterator<Item = impl Display>) {
-        let lines = tasks.into_iter().map(|task| task.to_string());
-        self.stage_list("stage::tasks", &mut lines.take(MAX_ITEMS));
+        let mut tasks = tasks.into_iter();
+        self.stage_list("stage::tasks", &mut |text| {
+            tasks.next().map(|task| write!(text, "{task}"))
+        });
     }
 
     /// Shows progress towards a quorum: the node has `count` of the `needed` replies, such as
@@ -33,14 +37,24 @@ impl View {
         self.replay_field("stage::timestamp", timestamp);
     }
 
-    fn stage_list(&mut self, name: &'static str, items: &mut dyn Iterator<Item = String>) {
+    /// `write_next` returns `None` after the last item.
+    fn stage_list(
+        &mut self,
+        name: &'static str,
+        write_next: &mut dyn FnMut(&mut String) -> Option<fmt::Result>,
+    ) {
         if self.packed.is_none() {
             return;
         }
-        let mut text = String::new();
-        for item in items {
-            let separator = if text.is_empty() { "" } else { " | " };
-            write!(text, "{separator}{}", item.replace('|', "¦")).expect(INFALLIBLE_WRITE);
+        let [mut text, mut item] = [MAX_FIELD_CHARS; 2].map(String::with_capacity);
+        for _ in 0..MAX_ITEMS {
+            let Some(written) = write_next(&mut item) else { break };
+            written.expect(INFALLIBLE_WRITE);
+            if item.contains('|') {
+                item = item.replace('|', "¦");
+            }
+            text.extend([if text.is_empty() { "" } else { " | " }, &item]);
+            item.clear();
         }
         if !text.is_empty() {
             self.field(name, text);

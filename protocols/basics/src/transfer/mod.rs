@@ -38,7 +38,7 @@ use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::sorted::SortedSet;
 use rehearsal_sim::time::LocalTime;
 use rehearsal_sim::uses::{Feature, Uses};
-use rehearsal_sim::view::View;
+use rehearsal_sim::view::{View, join};
 use rehearsal_sim::{kinds, mutant};
 
 pub use bugs::Bug;
@@ -260,8 +260,15 @@ impl Protocol for Transfer {
     fn view(&self, view: &mut View) {
         match self {
             Transfer::Sender { files, .. } => {
-                view.joined("files", "; ", files, |out, (file, sending)| {
-                    write!(out, "{file}: {} sent, {} fly", sending.next, sending.in_flight.len())
+                view.field_with("files", |out| {
+                    join(out, "; ", files, |out, (file, sending)| {
+                        write!(
+                            out,
+                            "{file}: {} sent, {} fly",
+                            sending.next,
+                            sending.in_flight.len()
+                        )
+                    })
                 });
             }
             Transfer::Receiver { files } => {

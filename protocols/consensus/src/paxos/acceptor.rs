@@ -126,8 +126,9 @@ impl Acceptor {
     }
 
     pub(super) fn view(&self, view: &mut View) {
-        view.joined("promised", " ", &self.instances, |out, (key, instance)| {
-            write!(out, "k{key}:{:?}", instance.promised)
+        let promised = self.instances.iter().map(|(key, instance)| (key, instance.promised));
+        view.joined("promised", " ", promised, |out, (key, ballot)| {
+            write!(out, "k{key}:{ballot:?}")
         });
         let accepted =
             self.instances.iter().filter_map(|(key, instance)| Some((key, instance.accepted?)));

@@ -74,7 +74,7 @@ impl Learner {
     }
 
     pub(super) fn view(&self, view: &mut View) {
-        view.map("learned", &self.learned);
+        view.map("learned", self.learned.iter());
         view.field("open", self.acceptances.len());
         view.values(self.learned.iter().map(|(key, value)| (format!("k{key}"), value)));
     }

@@ -299,7 +299,7 @@ impl Proposer {
             })),
         }
         view.field("waiting", self.attempts.len());
-        view.map("decided", &self.decided);
+        view.map("decided", self.decided.iter());
         view.replay_field("landmark::decision", self.decided.len());
     }
 }

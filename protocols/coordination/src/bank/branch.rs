@@ -205,7 +205,7 @@ impl Branch {
     }
 
     pub(super) fn view(&self, view: &mut View) {
-        view.map("balances", &self.balances);
+        view.map("balances", self.balances.iter());
         view.field("paying", self.outgoing.len());
         view.field("version", self.version);
     }

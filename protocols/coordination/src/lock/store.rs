@@ -83,7 +83,7 @@ impl Store {
     }
 
     pub(super) fn view(&self, view: &mut View) {
-        view.joined("cells", "; ", &self.cells, |out, (name, cell)| {
+        view.joined("cells", "; ", self.cells.iter(), |out, (name, cell)| {
             write!(out, "{name}: {} (token {})", cell.value, cell.written_by)
         });
     }

@@ -221,10 +221,12 @@ impl Protocol for WorkQueue {
     fn view(&self, view: &mut View) {
         match self {
             WorkQueue::Broker(broker) => {
-                view.joined("queues", "; ", &broker.queues, |out, (key, queue)| {
-                    write!(out, "{key}: [")?;
-                    join(out, ", ", queue, |out, item| write!(out, "{item}"))?;
-                    out.write_str("]")
+                view.field_with("queues", |out| {
+                    join(out, "; ", &broker.queues, |out, (key, queue)| {
+                        write!(out, "{key}: [")?;
+                        join(out, ", ", queue, |out, item| write!(out, "{item}"))?;
+                        out.write_str("]")
+                    })
                 });
             }
             WorkQueue::Client(client) => view.field("waiting", client.waiting()),

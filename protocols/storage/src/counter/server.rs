@@ -191,6 +191,6 @@ impl Server {
         view.field("rank", self.position_name());
         view.field("entries", self.log.len());
         view.field("passed", self.acknowledged);
-        view.map("counters", &self.counters);
+        view.map("counters", self.counters.iter());
     }
 }

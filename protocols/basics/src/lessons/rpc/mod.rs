@@ -226,7 +226,7 @@ impl Server {
     }
 
     fn view(&self, view: &mut View) {
-        view.map("counters", &self.counters);
+        view.map("counters", self.counters.iter());
         let counters = self.counters.iter().take(3);
         let mut values: Vec<_> =
             counters.map(|(key, count)| (format!("counter k{key}"), count.to_string())).collect();
