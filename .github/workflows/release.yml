@@ -24,6 +24,8 @@ jobs:
     runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v6
+      # A new release of Clippy or rustdoc must not change the result.
+      - run: rustup toolchain install 1.95 --profile default --no-self-update && rustup default 1.95
       - run: sudo apt-get update && sudo apt-get install --yes haproxy nginx
       - run: .ci/release/check
 

@@ -92,6 +92,7 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     if is_guided && args.scenario.is_none() {
         targets.iter_mut().for_each(hunt::Target::use_explore_scenario);
     }
+    super::debug_build::note();
     let loaded = targets.iter().map(|one| one.load(catalog)).collect::<Result<Vec<_>, _>>()?;
     if let Some(folder) = &args.out {
         // Ignore an error here: the checks below report that the files cannot be written.

@@ -63,6 +63,9 @@ fn run_count(text: &str) -> Result<u64, String> {
 
 /// Runs the selected checks.
 pub(super) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
+    if args.topics.is_empty() {
+        super::debug_build::note(); // even loading every check is slow
+    }
     let options = options::runner(args.jobs, RunOptions::QUIET.check_budget);
     let config = Config { runs: args.runs, first_seed: args.seed, reproduce, options };
     match args.topics.iter().position(|topic| topic == validate::recordings::TOPIC) {

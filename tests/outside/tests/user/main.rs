@@ -2,3 +2,4 @@
 
 mod program;
 mod properties;
+mod state_machine;
