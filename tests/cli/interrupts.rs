@@ -66,7 +66,10 @@ fn an_interrupt_at_any_time_leaves_all_results_or_none() {
         command.stdout(OwnedFd::from(full.try_clone().unwrap())).stderr(Stdio::null());
         let mut child = command.spawn().expect("the program starts");
         wait_until(&mut child, || dir.tree("results").len() >= created);
-        interrupt(&child);
+        // In a shell's background job, SIGINT is ignored until the handler is installed.
+        while child.try_wait().unwrap().is_none() {
+            interrupt(&child);
+        }
         let status = child.wait().unwrap();
         // A signal that arrives before the handler is installed kills the process without an exit
         // code.
