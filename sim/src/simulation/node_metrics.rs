@@ -5,6 +5,9 @@ use crate::protocol::NodeId;
 use crate::record::NodeSeries;
 use crate::time::SimTime;
 
+/// The level that plots the inputs that wait for a processor. It has no metrics.
+const PROCESSOR_QUEUE: &str = "waiting for the processor";
+
 /// A gauge of one node: its current value, and its integral up to the last change.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 struct Level {
@@ -98,6 +101,12 @@ impl NodeMetrics {
         level.set(now, value);
     }
 
+    pub(crate) fn processor_queue(&mut self, now: SimTime, node: NodeId, length: usize) {
+        if self.time_series.is_some() {
+            self.level(now, node, PROCESSOR_QUEUE, length as u64);
+        }
+    }
+
     pub(crate) fn count(&mut self, now: SimTime, node: NodeId, name: &'static str, by: u64) {
         let count = entry(&mut self.counts, name, node);
         *count = count.saturating_add(by);
@@ -151,7 +160,7 @@ impl NodeMetrics {
     pub(crate) fn metrics(&self, now: SimTime, nodes: &[(&str, usize)]) -> Vec<(String, i64)> {
         let mut metrics = Vec::new();
         let mean = |integral: u128| milli(integral, u128::from(now.0.max(1)));
-        for (name, levels) in &self.levels {
+        for (name, levels) in self.levels.iter().filter(|(name, _)| *name != PROCESSOR_QUEUE) {
             let integrals: Vec<u128> =
                 levels.iter().map(|level| level.integral_until(now)).collect();
             metrics.push((format!("{name}_mean_milli"), mean(integrals.iter().sum())));

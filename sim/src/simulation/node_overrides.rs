@@ -207,6 +207,7 @@ impl<P: State> Simulation<'_, P> {
         let paused = node.paused.is_some();
         let Some(processor) = node.processor_mut() else { return };
         processor.dispatch();
+        self.env.node_metrics.processor_queue(now, id, processor.waiting());
         while !paused && let Some((core, left)) = processor.cores.next_suspended() {
             let ends = self.queue.push(now.after(left), Event::Untyped(UntypedEvent::Served(id)));
             processor.cores.run(core, now, ends);

@@ -31,6 +31,8 @@ pub struct Backend {
     station: Station<Job>,
     /// The time at which [`Timer::Service`] fires, if it is armed.
     armed_for: Option<LocalTime>,
+    /// When a request first found that timer overdue, unless it has fired since.
+    overdue_at: Option<LocalTime>,
     /// The numbers of busy servers and of queued requests that were last reported as metrics.
     reported_levels: (u32, u32),
     /// The largest number of requests that the station has held at once.
@@ -49,6 +51,7 @@ impl Backend {
             balancers,
             station,
             armed_for: None,
+            overdue_at: None,
             is_draining: false,
             peak_requests: 0,
             reported_levels: (0, 0),
@@ -77,7 +80,10 @@ impl Backend {
 
     pub(super) fn on_timer(&mut self, timer: Timer, fx: &mut Fx<'_>) {
         match timer {
-            Timer::Service => self.complete_requests(fx),
+            Timer::Service => {
+                self.overdue_at = None;
+                self.complete_requests(fx);
+            }
             Timer::Report => self.report_load(fx),
             Timer::Deploy => self.start_shutdown(fx),
             Timer::End => fx.exit(NEW_VERSION),
@@ -88,6 +94,12 @@ impl Backend {
     /// Admits a request to the station, or rejects it with 503 if the station is full.
     fn on_request(&mut self, job: Job, demand: Span, fx: &mut Fx<'_>) {
         let (balancer, ticket, class) = job;
+        // On a slow processor, the timer waits behind every queued request. Replies must not.
+        if self.armed_for.is_some_and(|due| due < fx.now())
+            && *self.overdue_at.get_or_insert(fx.now()) < fx.now()
+        {
+            self.complete_requests(fx);
+        }
         if self.station.arrive(fx.now(), job, demand, class).is_err() {
             fx.count("overflows", 1);
             fx.send(balancer, Message::Response { ticket, status: Status::Unavailable });
