@@ -1,7 +1,7 @@
 //! Lets a protocol add metrics and warnings to the verdict when a run ends.
 
 use crate::record::{EvidenceWriter, Metrics, Warning};
-use crate::time::Span;
+use crate::time::{SimTime, Span};
 
 /// The results of a finished run, which [`Protocol::assess`](crate::protocol::Protocol::assess) can
 /// read and annotate.
@@ -19,6 +19,30 @@ pub struct Assessment {
     pub(crate) computed: Vec<&'static str>,
     /// The metrics whose true value may be higher, each with the reason.
     pub(crate) lower_bounds: Vec<(&'static str, &'static str)>,
+    pub(crate) output: Option<Output>,
+    pub(crate) needed_roles: Vec<&'static str>,
+}
+
+/// What a protocol knows about the records that it should have output. Its `latency_ns` samples are
+/// the records that it did output. Not a stable API.
+#[doc(hidden)]
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct Output {
+    /// The role that reads what clients send. Without one, the output is a job's, and client
+    /// operations are incidental.
+    pub reader: Option<&'static str>,
+    /// The periods in which records waited for a partition and it output none, if the protocol
+    /// follows each record. Otherwise they are derived from the samples.
+    pub stalls: Option<Vec<(SimTime, SimTime)>>,
+    /// How long each record that was never output had waited.
+    pub undelivered: Vec<Span>,
+    /// The partitions from which more output is due.
+    pub open_partitions: Vec<u32>,
+    /// The age of the oldest unread input at the end.
+    pub unread: Span,
+    /// How long output may be held back until a commit.
+    pub commit_interval: Span,
 }
 
 /// The final status of a job: work that the protocol performs without client operations.
@@ -58,6 +82,8 @@ impl Assessment {
             weaker,
             computed: Vec::new(),
             lower_bounds: Vec::new(),
+            output: None,
+            needed_roles: Vec::new(),
         }
     }
 
@@ -112,6 +138,19 @@ impl Assessment {
         if status != JobStatus::Finished {
             self.warn(status.describe());
         }
+    }
+
+    /// Declares that limits on outage and recovery judge the run's output. Not a stable API.
+    #[doc(hidden)]
+    pub fn output(&mut self) -> &mut Output {
+        self.output.get_or_insert_default()
+    }
+
+    /// Declares that the system is unavailable while all nodes of a role are down, even if
+    /// operations succeed. `role` is its singular name. Not a stable API.
+    #[doc(hidden)]
+    pub fn needs_role(&mut self, role: &'static str) {
+        self.needed_roles.push(role);
     }
 
     /// Marks invariants or metrics as not evaluated. Expectations about them are inconclusive.

@@ -176,6 +176,7 @@ pub(crate) enum SeriesUpdate {
     /// `count` samples, spaced evenly from `least` to `most`.
     Spread {
         name: &'static str,
+        partition: u32,
         count: u64,
         least: u64,
         most: u64,
@@ -463,8 +464,16 @@ impl<'a, P: Protocol> Effects<'a, P> {
         count: u64,
         values: RangeInclusive<u64>,
     ) {
-        let told =
-            SeriesUpdate::Spread { name, count, least: *values.start(), most: *values.end() };
+        let (least, most) = values.into_inner();
+        let told = SeriesUpdate::Spread { name, partition: 0, count, least, most };
+        self.record(Effect::Tell { of: of.clone(), told }, false);
+    }
+    /// Reports the latencies of records that one partition of a sink has made visible. Not a stable
+    /// API.
+    #[doc(hidden)]
+    pub fn output(&mut self, of: &Arc<str>, partition: u32, count: u64, ages: RangeInclusive<u64>) {
+        let (least, most) = ages.into_inner();
+        let told = SeriesUpdate::Spread { name: "latency_ns", partition, count, least, most };
         self.record(Effect::Tell { of: of.clone(), told }, false);
     }
     /// Starts or ends an interval, such as a recovery, that is shaded across all plots. `name`

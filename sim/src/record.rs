@@ -10,6 +10,7 @@ mod measured;
 mod narration;
 mod notation;
 mod trace;
+mod work;
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -34,6 +35,9 @@ pub use trace::{
 pub(crate) use trace::{Citation, CountdownLog, MessageFilter, NewRow, Part, StatusStep};
 #[doc(hidden)]
 pub use trace::{Countdown, is_outdated_output};
+pub(crate) use work::WorkWriter;
+#[doc(hidden)]
+pub use work::{Recovery, Work, WorkUnit};
 
 use crate::check::Explanation;
 use crate::history::ExportedHistory;

@@ -40,6 +40,7 @@ struct Output<'a> {
     headline: String,
     warnings: Vec<String>,
     evidence: Checks,
+    work: Option<rehearsal_sim::record::Work>,
     /// The names of the files in the run's folder.
     files: &'a BTreeSet<&'a str>,
     host: Host,
@@ -237,6 +238,7 @@ fn json(record: &Record, files: &BTreeSet<&str>, host: Host) -> String {
             properties: head.property_checks(),
             expectations: head.expectation_checks(),
         },
+        work: head.work(),
         files,
         host,
     };

@@ -8,7 +8,7 @@ use rehearsal_core::sorted::{SortedMap, SortedSet};
 use super::slowest_request::SlowestRequest;
 use crate::effects::SeriesUpdate;
 use crate::metrics::Histogram;
-use crate::record::{ComponentSeries, Metrics, StageChange};
+use crate::record::{ComponentSeries, StageChange};
 use crate::time::SimTime;
 
 /// Stage changes beyond this number are discarded.
@@ -33,13 +33,15 @@ pub(crate) struct ComponentSeriesSet {
     histograms: Vec<(&'static str, Arc<str>, Vec<Histogram>)>,
     /// Each gauge's current value and buckets.
     levels: SortedMap<GaugeKey, (u64, Vec<u64>)>,
+    /// 1 for each bucket in which a maximum or a gauge has no value.
+    gaps: SortedMap<GaugeKey, Vec<u64>>,
 }
 
 /// A gauge's name, whether it keeps minima, and its component.
 type GaugeKey = (&'static str, bool, Arc<str>);
 
 /// Approximates `count` evenly spread samples by a few values, each with its number of samples.
-fn samples(count: u64, min: u64, max: u64) -> impl Iterator<Item = (u64, u64)> {
+pub(super) fn samples(count: u64, min: u64, max: u64) -> impl Iterator<Item = (u64, u64)> {
     let groups = count.clamp(1, GROUPS);
     let step = max.saturating_sub(min) / groups;
     (0..groups).map(move |group| {
@@ -47,37 +49,8 @@ fn samples(count: u64, min: u64, max: u64) -> impl Iterator<Item = (u64, u64)> {
     })
 }
 
-/// The `latency_ns` samples of a whole run, counted by their value to three significant digits.
-/// Unlike [`ComponentSeriesSet`], they are kept in every run.
-#[derive(Debug, Default)]
-pub(crate) struct Latencies(SortedMap<u64, u64>);
-
-impl Latencies {
-    #[inline(never)]
-    pub(crate) fn record(&mut self, update: SeriesUpdate) {
-        let SeriesUpdate::Spread { name: "latency_ns", count, least, most } = update else {
-            return;
-        };
-        for (value, count) in samples(count, least, most) {
-            let unit = 10_u64.pow(value.max(100).ilog10() - 2);
-            *self.0.entry(value.saturating_add(unit / 2) / unit * unit).or_default() += count;
-        }
-    }
-
-    /// Sets the percentile metrics that the protocol declares, by nearest rank.
-    pub(crate) fn report(&self, metrics: &mut Metrics) {
-        let total: u64 = self.0.values().sum();
-        for (name, one_in) in [("latency_p50_ns", 2), ("latency_p99_ns", 100)] {
-            let mut seen = 0;
-            let found = self.0.iter().find(|(_, count)| {
-                seen += **count;
-                seen >= (total - total / one_in).max(1)
-            });
-            if let Some(((value, _), metric)) = found.zip(metrics.get_mut(name)) {
-                *metric = i64::try_from(*value).unwrap_or(i64::MAX);
-            }
-        }
-    }
+fn stored_name(name: &str, is_min: bool) -> String {
+    [name, if is_min { ":min" } else { "" }].concat()
 }
 
 /// Returns a bucket, growing the vector if necessary.
@@ -100,8 +73,8 @@ fn lane<'a>(lanes: &'a mut Vec<(String, Vec<u64>)>, of: &str) -> &'a mut Vec<u64
 impl ComponentSeriesSet {
     /// Creates an empty set with buckets of `width` nanoseconds.
     pub(crate) fn new(width: u64) -> ComponentSeriesSet {
-        let (slowest, series, stages, high_water, histograms, levels) = Default::default();
-        ComponentSeriesSet { width, slowest, series, stages, high_water, histograms, levels }
+        let (slowest, series, stages, high_water, histograms, levels, gaps) = Default::default();
+        ComponentSeriesSet { width, slowest, series, stages, high_water, histograms, levels, gaps }
     }
 
     pub(crate) fn update(&mut self, now: SimTime, of: &Arc<str>, update: SeriesUpdate) {
@@ -125,8 +98,12 @@ impl ComponentSeriesSet {
             SeriesUpdate::Most { name, value } => {
                 let bucket = bucket_mut(lane(&mut self.series_mut(name, false).lanes, of), number);
                 *bucket = value.max(*bucket);
+                let gaps = self.gaps.entry((name, false, of.clone())).or_default();
+                gaps.resize(number, 1);
+                gaps.push(0);
             }
             SeriesUpdate::Level { name, value, is_min } => {
+                self.gaps.entry((name, is_min, of.clone())).or_insert_with(|| vec![1; number]);
                 let level = self.levels.entry((name, is_min, of.clone()));
                 let (current, buckets) = level.or_insert_with(|| (value, vec![0; number]));
                 buckets.resize(number + 1, *current);
@@ -134,7 +111,7 @@ impl ComponentSeriesSet {
                 *bucket = if is_min { value.min(*bucket) } else { value.max(*bucket) };
                 *current = value;
             }
-            SeriesUpdate::Spread { name, count, least, most } => {
+            SeriesUpdate::Spread { name, count, least, most, .. } => {
                 let matches = |(known, component, _): &&mut (&'static str, Arc<str>, _)| {
                     *known == name && component == of
                 };
@@ -184,8 +161,9 @@ impl ComponentSeriesSet {
         let others = self.series.len();
         for ((name, is_min, of), (current, mut buckets)) in std::mem::take(&mut self.levels) {
             buckets.resize(count.max(buckets.len()), current);
-            let name = if is_min { &format!("{name}:min") } else { name };
-            self.series_mut(name, false).lanes.push((of.to_string(), buckets));
+            self.series_mut(&stored_name(name, is_min), false)
+                .lanes
+                .push((of.to_string(), buckets));
         }
         // Gauges, such as lag, are plotted first.
         self.series.rotate_left(others);
@@ -206,6 +184,12 @@ impl ComponentSeriesSet {
             }
         }
         self.series.extend(self.slowest.series_mut(self.width));
+        for ((name, is_min, of), gaps) in std::mem::take(&mut self.gaps) {
+            if gaps.contains(&1) {
+                let name = ComponentSeries::gaps_of(&stored_name(name, is_min));
+                self.series_mut(&name, false).lanes.push((of.to_string(), gaps));
+            }
+        }
         (self.series, self.stages)
     }
 }
@@ -269,7 +253,8 @@ mod tests {
     fn percentiles_of_a_range_lie_within_it() {
         let (mut series, out) = (ComponentSeriesSet::new(10), Arc::<str>::from("out"));
         for (count, least, most) in [(900, 0, 800), (100, 1_600, 1_600)] {
-            let update = SeriesUpdate::Spread { name: "latency_ns", count, least, most };
+            let update =
+                SeriesUpdate::Spread { name: "latency_ns", partition: 0, count, least, most };
             series.update(SimTime(15), &out, update);
         }
         let (found, _) = series.finish(SimTime(30));

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::Digest;
 use super::causes::Causes;
 use super::checksum::Checksum;
-use super::component_series::{ComponentSeriesSet, Latencies};
+use super::component_series::ComponentSeriesSet;
 use super::held_messages::HeldMessages;
 use super::littles_law::LittlesLawCheck;
 use super::message_text::{MessageText, TracedMessage};
@@ -18,6 +18,7 @@ use super::operation_log::OperationLog;
 use super::run::PROGRESS_INTERVAL;
 use super::trace::Tracer;
 use super::transport::Transport;
+use super::work::OutputLog;
 use super::workload::Workload;
 use super::{CompiledPlan, Faults};
 use crate::plan::{Plan, RunOptions};
@@ -104,7 +105,7 @@ pub(crate) struct Environment {
     pub(crate) node_metrics: NodeMetrics,
     /// The protocol's per-component time series. Kept only if the run is plotted.
     pub(crate) component_series: Option<ComponentSeriesSet>,
-    pub(crate) end_to_end: Latencies,
+    pub(crate) output_log: OutputLog,
     pub(crate) faults: Faults,
     pub(crate) bands: Vec<FaultBand>,
     pub(crate) fault_log: Vec<FaultOccurrence>,
@@ -158,7 +159,7 @@ impl Environment {
             gauges: NamedCounters::default(),
             node_metrics: NodeMetrics::default(),
             component_series: None,
-            end_to_end: Latencies::default(),
+            output_log: OutputLog::default(),
             faults: Faults::default(),
             bands: Vec::new(),
             fault_log: Vec::new(),

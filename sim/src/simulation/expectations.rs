@@ -7,6 +7,7 @@ use super::metrics::NO_LEADER;
 use super::operation_log::{ALL_TIME, Status, nearest_rank_index};
 use super::progress::{Progress, UNANSWERED};
 use super::verdict::LINEARIZABLE;
+use super::work::MeasuredOutput;
 use crate::assessment::{Assessment, JobStatus};
 use crate::catalog::ENGINE_METRICS;
 use crate::check::Verdict;
@@ -34,6 +35,7 @@ pub(super) struct Results {
     pub(super) violations: Vec<Violation>,
     pub(super) invariants: Vec<(&'static str, Evidence)>,
     pub(super) assessment: Assessment,
+    pub(super) output: Option<MeasuredOutput>,
 }
 
 /// The result of one expectation.
@@ -46,18 +48,18 @@ pub(super) struct Finding {
 
 impl Finding {
     /// Creates a result, which is inconclusive if the evidence is empty.
-    fn new(measured: &str, holds: bool, evidence: Evidence) -> Finding {
+    pub(super) fn new(measured: &str, holds: bool, evidence: Evidence) -> Finding {
         match evidence.count {
             0 => Finding::undecided(&format!("no {} to examine", evidence.unit), evidence),
             _ => Finding { measured: measured.to_owned(), holds: Some(holds), evidence },
         }
     }
 
-    fn undecided(reason: &str, evidence: Evidence) -> Finding {
+    pub(super) fn undecided(reason: &str, evidence: Evidence) -> Finding {
         Finding { measured: reason.to_owned(), holds: None, evidence }
     }
 
-    fn unexamined(reason: &str, unit: &'static str) -> Finding {
+    pub(super) fn unexamined(reason: &str, unit: &'static str) -> Finding {
         Finding::undecided(reason, Evidence::new(0, unit))
     }
 }
@@ -68,7 +70,8 @@ fn operations(count: u64) -> Evidence {
 
 impl<'a> dyn Engine<'a> + '_ {
     pub(super) fn measure(&self, expectation: &Expectation, results: &Results) -> Finding {
-        let finding = self.evaluate(expectation, results);
+        let finding = self.judge_work(expectation, results);
+        let finding = finding.unwrap_or_else(|| self.evaluate(expectation, results));
         let is_about_results = match &expectation.expect {
             Expect::Violates(_) | Expect::LeadersAtMost(0) => false,
             Expect::Metric { name, min, .. } => {
@@ -118,9 +121,11 @@ impl<'a> dyn Engine<'a> + '_ {
             Expect::LatencyAtLeast { one_in, bound } => {
                 self.latency_at_least(window, *one_in, *bound)
             }
-            Expect::ThroughputAtLeast { operations, per } => {
-                self.throughput(window, *operations, *per)
-            }
+            Expect::ThroughputAtLeast { operations, per } => self.throughput(
+                expectation.during.unwrap_or_else(|| self.active_period()),
+                *operations,
+                *per,
+            ),
             Expect::ErrorRateAtMost(most) => self.error_rate(window, *most),
             Expect::UnavailableAtMost(most) => {
                 let longest = operation_log.unavailable(window, now);
@@ -397,14 +402,8 @@ impl<'a> dyn Engine<'a> + '_ {
     fn throughput(&self, window: Window, least: u64, per: Span) -> Finding {
         let operation_log = &self.env().operation_log;
         let length = window.1.min(self.now()).0.saturating_sub(window.0.0);
-        if length == 0 {
-            return Finding::unexamined("the run ended before the window", "operations");
-        }
         let ok = operation_log.successes(window).count() as u64;
-        // Compare ok / length >= least / per in integers.
-        let holds = u128::from(ok) * u128::from(per.0) >= u128::from(least) * u128::from(length);
-        let rate = ok as f64 * 1e9 / length as f64;
-        Finding::new(&format!("{rate:.1}/s"), holds, operations(operation_log.active(window)))
+        rate_at_least((ok, Span(length)), (least, per), operations(operation_log.active(window)))
     }
 
     fn error_rate(&self, window: Window, most: Probability) -> Finding {
@@ -455,6 +454,22 @@ impl<'a> dyn Engine<'a> + '_ {
     }
 }
 
+/// Compares two rates, each a count per duration.
+pub(super) fn rate_at_least(
+    (count, length): (u64, Span),
+    (least, per): (u64, Span),
+    evidence: Evidence,
+) -> Finding {
+    if length == Span::ZERO {
+        return Finding::undecided(
+            "the run ended before the window",
+            Evidence { count: 0, ..evidence },
+        );
+    }
+    let holds = u128::from(count) * u128::from(per.0) >= u128::from(least) * u128::from(length.0);
+    Finding::new(&format!("{:.1}/s", count as f64 * 1e9 / length.0 as f64), holds, evidence)
+}
+
 fn percentile(values: &mut [u64], one_in: u64) -> Option<Span> {
     nearest_rank_index(values.len(), one_in).map(|index| Span(*values.select_nth_unstable(index).1))
 }
@@ -468,7 +483,7 @@ fn metric_duration(name: &str, value: i64, bounds: [Option<i64>; 2]) -> Option<S
 }
 
 /// Formats a duration, in nanoseconds if rounding would make it look equal to its bound.
-fn format_against(span: Span, bound: Span) -> String {
+pub(super) fn format_against(span: Span, bound: Span) -> String {
     if span != bound && span.to_string() == bound.to_string() {
         format!("{} ns", span.0)
     } else {

@@ -72,7 +72,7 @@ impl<'a> dyn Engine<'a> + '_ {
     /// Adds the metrics that were counted or sampled at least once.
     fn add_reported(&self, metrics: &mut Metrics) {
         let env = self.env();
-        env.end_to_end.report(metrics);
+        env.output_log.report(metrics);
         metrics.extend(env.metrics.iter().map(|(name, value)| (Cow::Borrowed(name), value)));
         let most = |(name, value)| (Cow::Owned(format!("{name}_max")), value);
         metrics.extend(env.gauges.iter().map(most));

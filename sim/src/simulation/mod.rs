@@ -83,6 +83,7 @@ mod trace_hooks;
 mod transport;
 mod verdict;
 mod versions;
+mod work;
 mod workload;
 
 use std::sync::Arc;

@@ -230,7 +230,9 @@ impl OperationLog {
 
     /// Operation counts and latencies over time. Has no buckets if no operation was called.
     pub(crate) fn series(&self, end: SimTime) -> Series {
-        let bucket_ns = bucket(end);
+        let [first, last] =
+            [self.rows.first(), self.rows.last()].map(|row| row.map_or(end, |row| row.called));
+        let bucket_ns = super::work::bucket_for(self.rows.len() as u64, (first, last), end);
         if self.rows.is_empty() {
             return Series { bucket_ns, ..Series::default() };
         }

@@ -391,8 +391,10 @@ pub(super) fn finish<'a>(
     let throughput = if seconds > 0.0 { operations.ok as f64 / seconds } else { 0.0 };
     let series = env.operation_log.series(env.now);
     let node_metrics = env.node_metrics.series(env.now);
-    let (component_series, stages) =
+    let (mut component_series, stages) =
         env.component_series.map(|all| all.finish(env.now)).unwrap_or_default();
+    let output = outcome.output_period.filter(|_| options.is_drawn);
+    component_series.extend(output.map(|period| env.output_log.series(period, env.now)));
     let latencies = env.operation_log.sorted_latencies();
     Record {
         head: RunSummary {
@@ -441,4 +443,6 @@ pub(super) struct RunOutcome {
     pub(super) measured: Vec<crate::record::Measured>,
     pub(super) missing_quorum: Option<String>,
     pub(super) metrics: BTreeMap<Cow<'static, str>, i64>,
+    /// The active period of the output, if that is the run's work.
+    pub(super) output_period: Option<(SimTime, SimTime)>,
 }

@@ -191,7 +191,7 @@ impl<P: State> Simulation<'_, P> {
                 *max = (*max).max(*value);
             }
             Effect::Tell { of, told } => {
-                self.env.end_to_end.record(*told);
+                self.env.output_log.record(now, *told);
                 self.env
                     .component_series
                     .iter_mut()

@@ -30,6 +30,8 @@ impl<'a> dyn Engine<'a> + '_ {
             if self.is_cut_short() { Vec::new() } else { self.ineffective_faults() };
         self.add_warnings(&mut results, &ineffective);
         self.store_evidence(&mut results, &findings);
+        self.store_work(&mut results);
+        let output_period = results.output.take().filter(|one| one.is_main).map(|one| one.period);
         let Results { mut violations, progress, mut assessment, .. } = results;
         let mut measured = Vec::new();
         let mut add = |expect: &str, found: &str, holds| {
@@ -75,7 +77,14 @@ impl<'a> dyn Engine<'a> + '_ {
             Progress::Excused(why) => Some(why),
             _ => None,
         };
-        RunOutcome { verdict, violations, measured, missing_quorum, metrics: assessment.metrics }
+        RunOutcome {
+            verdict,
+            violations,
+            measured,
+            missing_quorum,
+            metrics: assessment.metrics,
+            output_period,
+        }
     }
 
     /// Checks the properties that are decided at the end of a run.
@@ -124,7 +133,8 @@ impl<'a> dyn Engine<'a> + '_ {
                 evidence.count = 0;
             }
         }
-        Results { history, progress, violations, invariants, assessment }
+        let output = self.measure_output(&mut assessment);
+        Results { history, progress, violations, invariants, assessment, output }
     }
 
     /// Adds warnings about failures, restart loops, simulation limits and faults that had no

@@ -265,6 +265,7 @@ impl Protocol for ClockSync {
     }
 
     fn assess(_: &Self::Config, run: &mut Assessment) {
+        run.needs_role("server");
         run.accepts_any_reply();
     }
 

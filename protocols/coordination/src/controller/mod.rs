@@ -184,6 +184,7 @@ impl Protocol for Controller {
     }
 
     fn assess(config: &Self::Config, run: &mut Assessment) {
+        run.needs_role("broker");
         run.scheduled("plan steps", config.plan.iter().map(|step| step.at));
     }
 

@@ -232,6 +232,7 @@ impl Protocol for Gossip {
     }
 
     fn assess(config: &Config, run: &mut Assessment) {
+        run.needs_role("peer");
         let [spread, silence, timeouts] = ["spread_ns", "silence_total_ms", "timeouts"]
             .map(|name| run.metric(name).unsigned_abs());
         // Anti-entropy never gives up on a rumour, so one that a node lacks is still spreading.

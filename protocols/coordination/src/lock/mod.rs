@@ -28,6 +28,7 @@ mod server;
 mod service;
 mod store;
 
+use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::invariant::Invariant;
 use rehearsal_sim::kinds;
@@ -191,6 +192,11 @@ impl Protocol for Lock {
     type Timer = Timer;
     type Record = Record;
     type Event = Event;
+
+    fn assess(_: &Self::Config, run: &mut Assessment) {
+        // Plain reads take no lock.
+        run.needs_role("server");
+    }
 
     fn uses(_: &Self::Config) -> Option<Uses> {
         Some(

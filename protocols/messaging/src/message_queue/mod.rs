@@ -220,13 +220,16 @@ impl Protocol for MessageQueue {
         let processed = (run.metric("processed") - run.metric("processed_again")).unsigned_abs();
         let reason = "too many messages were never processed to measure this percentile";
         crate::kafka::checks::exclude_missing(run, sent.saturating_sub(processed), sent, reason);
+        let has_stalled = delivery::has_stalled(config, run);
+        run.output().reader = Some("consumer");
+        run.output().open_partitions.extend(has_stalled.then_some(0));
         if run.metric("processed") == 0 {
             run.warn("no message was processed");
             run.lower_bound(
                 &["processed_again", "processed_out_of_order"],
                 "no message was processed",
             );
-        } else if delivery::has_stalled(config, run) {
+        } else if has_stalled {
             run.warn("messages were waiting at the end, but no consumer was receiving them");
         }
         if run.metric("deliveries") == 0 {

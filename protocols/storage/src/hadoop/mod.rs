@@ -281,6 +281,7 @@ impl Protocol for Hadoop {
     }
 
     fn assess(config: &config::Config, run: &mut Assessment) {
+        run.needs_role("datanode");
         run.accepts_any_reply();
         run.warn_metric("missing_blocks_max", "blocks that had no live replica");
         run.warn_metric("volume_failures", "DataNode restarts with an empty or corrupt disk");
@@ -322,6 +323,7 @@ impl Protocol for Hadoop {
             run.job(JobStatus::Failed);
         } else if run.metric("jobs_submitted") > 0 {
             run.job(JobStatus::Unfinished);
+            run.needs_role("master");
             run.lower_bound(&["jobs_failed"], "the job did not end");
         }
     }

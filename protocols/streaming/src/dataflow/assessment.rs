@@ -4,7 +4,8 @@
 use rehearsal_sim::assessment::{Assessment, JobStatus};
 use rehearsal_sim::time::Span;
 
-use super::graph::{Action, Graph};
+use super::graph::{Action, Graph, Log, Vertex};
+use super::job::Sink;
 use super::restarts::warn_of_restart_loop;
 use super::stream_properties::Determinism;
 use super::{Config, Mode};
@@ -24,17 +25,21 @@ pub(super) fn assess(config: &Config, run: &mut Assessment) {
     } else {
         JobStatus::Unfinished
     };
-    let is_endless =
-        |action: &Action| matches!(action, Action::Source(log) if log.source.count().is_none());
-    let is_unbounded = status == JobStatus::Unfinished
-        && graph.operators.iter().any(|vertex| is_endless(&vertex.action));
+    let is_unbounded = status == JobStatus::Unfinished && graph.operators.iter().any(is_endless);
     if !is_unbounded {
         run.job(status);
     }
+    let holds_back = config.has_batches()
+        || (0..graph.tasks.len()).any(|task| graph.sink(task) == Some(Sink::Transactional));
+    run.output().commit_interval =
+        config.checkpoint_interval().filter(|_| holds_back).unwrap_or_default();
     if status != JobStatus::Finished {
+        let savepoints = usize::try_from(run.metric("savepoints")).unwrap_or(0);
+        run.output().open_partitions = open_partitions(config.graph(savepoints), run.elapsed());
         // Source tasks measure lag only while they run, so add an estimate for the end of the run.
-        let lag_ms = unread_age(graph, run.metric("records_read").unsigned_abs(), run.elapsed()).0
-            / 1_000_000;
+        let unread = unread_age(graph, run.metric("records_read").unsigned_abs(), run.elapsed());
+        run.output().unread = unread;
+        let lag_ms = unread.0 / 1_000_000;
         run.set_metric("lag_ms_max", lag_ms.max(run.metric("lag_ms_max").unsigned_abs()));
     }
     if run.metric("records_read") == 0 {
@@ -75,6 +80,50 @@ pub(super) fn assess(config: &Config, run: &mut Assessment) {
         run.warn_metric("overcounted", "overcounted");
         run.warn_metric("results_repeated", "duplicate results");
     }
+}
+
+fn is_endless(vertex: &Vertex) -> bool {
+    matches!(&vertex.action, Action::Source(log) if log.source.count().is_none())
+}
+
+/// Identifies the output of a sink task, also across a rescaling.
+pub(super) fn output_partition(graph: &Graph, task: usize) -> u32 {
+    let task = &graph.tasks[task];
+    u32::try_from(task.part * graph.operators.len() + task.operator).unwrap_or(u32::MAX)
+}
+
+/// The sink tasks of an unfinished job from which more output is due. That excludes sinks of late
+/// records, and sinks whose sources have ended or paused while others go on.
+fn open_partitions(graph: &Graph, now: Span) -> Vec<u32> {
+    let is_growing = |log: &Log| {
+        log.source.count().is_none_or(|all| all.saturating_mul(log.source.every.0) > now.0)
+    };
+    let is_paused = |log: &Log| {
+        let pause = log.source.pause.filter(|_| log.partitions == 1);
+        pause.is_some_and(|pause| pause.from <= now && now - pause.from < pause.lasts)
+    };
+    let any_grows = (0..graph.operators.len()).any(|at| is_fed_by(graph, at, &is_growing));
+    let is_active = |log: &Log| (is_growing(log) || !any_grows) && !is_paused(log);
+    let sinks = (0..graph.tasks.len()).filter(|task| graph.sink(*task).is_some());
+    let open = sinks.filter(|task| is_fed_by(graph, graph.tasks[*task].operator, &is_active));
+    open.map(|task| output_partition(graph, task)).collect()
+}
+
+/// Whether records of a matching source reach an operator other than as late records.
+fn is_fed_by(graph: &Graph, operator: usize, matches: &dyn Fn(&Log) -> bool) -> bool {
+    let (mut upstream, mut next) = (vec![operator], 0);
+    while let Some(vertex) = upstream.get(next).map(|at| &graph.operators[*at]) {
+        if matches!(&vertex.action, Action::Source(log) if matches(log)) {
+            return true;
+        }
+        for (from, is_late) in &vertex.from {
+            if !is_late && !upstream.contains(from) {
+                upstream.push(*from);
+            }
+        }
+        next += 1;
+    }
+    false
 }
 
 /// Returns a lower bound on the age of the oldest unread record: the time since the logs first held

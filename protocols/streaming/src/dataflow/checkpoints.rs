@@ -482,6 +482,7 @@ impl Checkpoints {
     fn remove(&mut self, checkpoint: u64, outcome: &'static str, fx: &mut Fx<'_>) -> Option<Cut> {
         let pending = self.pending.remove(&checkpoint)?;
         fx.stage(&checkpoint_label(checkpoint), outcome);
+        fx.gauge("checkpoint_ms", (fx.now().since(pending.since).0 / 1_000_000).cast_signed());
         fx.disarm(Timer::Expire(checkpoint));
         Some(pending.cut)
     }

@@ -13,6 +13,7 @@ use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{LocalTime, Span};
 
+use super::assessment::output_partition;
 use super::channel::Incoming;
 use super::job::Sink;
 use super::message::{ChannelId, Message};
@@ -232,11 +233,12 @@ impl ExternalSink {
         fx.count("results", visible.sum());
         fx.count("transactions_timed_out", update.timed_out);
         let graph = config.graph(way.savepoints as usize);
-        let name = &graph.vertex_of(graph.channels[way.channel as usize].from).name;
+        let task = graph.channels[way.channel as usize].from;
+        let (name, partition) = (&graph.vertex_of(task).name, output_partition(graph, task));
         for buffer in &update.visible[..update.visible.len() - update.from_old_graph] {
             let latencies = buffer.born.latencies(fx.now()).filter(|_| !buffer.records.is_empty());
             if let Some(latencies) = latencies {
-                fx.series_samples(name, "latency_ns", buffer.records.len() as u64, latencies);
+                fx.output(name, partition, buffer.records.len() as u64, latencies);
             }
         }
         self.written += 1;

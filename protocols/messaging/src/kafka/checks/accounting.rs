@@ -129,10 +129,8 @@ fn report_delays(ledger: &Ledger, locations: &[Location], crashes: &Crashes, run
         let waits = partitions.entry(partition).or_default();
         waits.add(entry.created, until.unwrap_or(end), entry.is_processed);
     }
-    let (mut longest, mut open) = (Span::ZERO, Span::ZERO);
-    for stalls in partitions.into_values().map(|waits| waits.stalls(end)) {
-        (longest, open) = (longest.max(stalls.0), open.max(stalls.1));
-    }
+    let (longest, open) = Waits::report(partitions.into_values(), run);
+    run.output().reader = Some("consumer");
     run.set_metric("stall_ns", longest.0);
     let lags = ledger.logs.iter().map(|(_, log)| log.max_lag);
     run.set_metric("consumer_lag_max", lags.max().unwrap_or(0));

@@ -25,25 +25,39 @@ impl Waits {
         }
     }
 
-    /// Returns the longest stall, and the length of the stall that is still open at `end`. A stall
-    /// is a period in which records are waiting but none is delivered.
-    pub fn stalls(mut self, end: SimTime) -> (Span, Span) {
+    /// Returns the periods in which records were waiting but none was delivered.
+    fn stalls(mut self) -> Vec<(SimTime, SimTime)> {
         self.periods.compact_sort_by_key(|period| period.0);
         self.deliveries.compact_sort_by_key(|at| *at);
         let mut deliveries = self.deliveries.into_iter().peekable();
-        let (mut start, mut reached, mut longest) = (SimTime::ZERO, SimTime::ZERO, Span::ZERO);
+        let (mut start, mut reached, mut stalls) = (SimTime::ZERO, SimTime::ZERO, Vec::new());
         for (from, until) in self.periods {
             if from > reached {
                 start = from;
             }
             reached = reached.max(until);
             while let Some(at) = deliveries.next_if(|at| *at <= reached) {
-                (longest, start) = (longest.max(at.since(start)), at);
+                stalls.push((std::mem::replace(&mut start, at), at));
             }
-            longest = longest.max(reached.since(start));
+            stalls.extend((reached > start).then_some((start, reached)));
         }
-        (longest, if reached == end { end.since(start) } else { Span::ZERO })
+        stalls
     }
+
+    /// Reports the stalls of all partitions. Returns the longest, and the longest that is still open
+    /// at the end.
+    pub fn report(partitions: impl Iterator<Item = Waits>, run: &mut Assessment) -> (Span, Span) {
+        let end = SimTime::ZERO + run.elapsed();
+        longest(run.output().stalls.insert(partitions.flat_map(Waits::stalls).collect()), end)
+    }
+}
+
+fn longest(stalls: &[(SimTime, SimTime)], end: SimTime) -> (Span, Span) {
+    let ending_from = |time| {
+        let stalls = stalls.iter().filter(|(_, to)| *to >= time);
+        stalls.map(|(from, to)| to.since(*from)).max().unwrap_or_default()
+    };
+    (ending_from(SimTime::ZERO), ending_from(end))
 }
 
 /// The times at which each node's process stopped.
@@ -84,6 +98,7 @@ pub(crate) fn exclude_missing(
 /// them waited, and `failed` is the number that could not be sent. Without this, a consumer that
 /// stops or a producer that gives up would improve the percentiles.
 pub fn bound_latency(run: &mut Assessment, delivered: u64, failed: u64, mut ages: Vec<Span>) {
+    run.output().undelivered.clone_from(&ages);
     if delivered == 0 {
         return run.unchecked(&PERCENTILES.map(|(name, _)| name), "no latency was measured");
     }
@@ -107,7 +122,7 @@ mod tests {
         for (from, until, is_delivered) in records {
             waits.add(SimTime(*from), SimTime(*until), *is_delivered);
         }
-        let (longest, open) = waits.stalls(SimTime(100));
+        let (longest, open) = longest(&waits.stalls(), SimTime(100));
         (longest.0, open.0)
     }
 

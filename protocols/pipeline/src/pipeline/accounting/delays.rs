@@ -5,7 +5,7 @@ use rehearsal_protocols_messaging::kafka::checks::shared::{Waits, bound_latency}
 use rehearsal_protocols_streaming::dataflow::restarts::LOOP;
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::sorted::SortedMap;
-use rehearsal_sim::time::{SimTime, Span};
+use rehearsal_sim::time::SimTime;
 
 use super::outcomes::{Outcome, Outcomes};
 use crate::pipeline::config::{INPUT, OUTPUT, REPARTITION};
@@ -41,7 +41,7 @@ pub(super) fn report(outcomes: &Outcomes<'_>, run: &mut Assessment) {
 }
 
 fn report_stalls(outcomes: &Outcomes<'_>, run: &mut Assessment) {
-    let (ledger, end) = (outcomes.ledger, outcomes.end);
+    let ledger = outcomes.ledger;
     let (mut scopes, mut ages, mut delivered) = (SortedMap::<_, Waits>::new(), Vec::new(), 0);
     let mut failed = 0;
     for (id, record, item) in ledger.items() {
@@ -59,8 +59,8 @@ fn report_stalls(outcomes: &Outcomes<'_>, run: &mut Assessment) {
             scopes.entry(scope).or_default().add(record.sent, until, item.consumed.is_some());
         }
     }
-    let longest = scopes.into_values().map(|waits| waits.stalls(end).0).max();
-    run.set_metric("output_stall_ns", longest.unwrap_or(Span::ZERO).0);
+    let (longest, _) = Waits::report(scopes.into_values(), run);
+    run.set_metric("output_stall_ns", longest.0);
     bound_latency(run, delivered, failed, ages);
 }
 
