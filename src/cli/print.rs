@@ -11,7 +11,7 @@ use rehearsal_scenarios::SwarmScenario;
 use rehearsal_sim::metrics::is_span;
 use rehearsal_sim::record::{
     Check, CheckStatus, KeyFigure, Measured, Record, RunSummary, RunVerdict, Violation,
-    ViolationKind,
+    ViolationKind, Work, WorkUnit,
 };
 use rehearsal_sim::time::{SimTime, Span};
 
@@ -97,7 +97,7 @@ pub(crate) fn summary(
     room: Option<usize>,
 ) -> String {
     let head = &record.head;
-    let mut top = headline_and_measures(head, wall_ns, overrides);
+    let mut top = headline_and_measures(record, wall_ns, overrides);
     let stalled = head.legally_stuck.iter().map(|why| format!("stalled       {why}\n"));
     let stalled: String = stalled.collect();
     let faults = record.faults.iter().map(|band| {
@@ -168,8 +168,8 @@ pub(crate) fn short_violations(
     text
 }
 
-fn headline_and_measures(head: &RunSummary, wall_ns: u64, overrides: &str) -> String {
-    let mut out = String::new();
+fn headline_and_measures(record: &Record, wall_ns: u64, overrides: &str) -> String {
+    let (head, mut out) = (&record.head, String::new());
     let mut line = |text: String| writeln!(out, "{text}").expect("writing to a String cannot fail");
     line(format!(
         "{}  {BOLD}{}{PLAIN}{overrides}",
@@ -187,38 +187,46 @@ fn headline_and_measures(head: &RunSummary, wall_ns: u64, overrides: &str) -> St
     ));
     let colour = if head.warnings().is_empty() { BOLD } else { YELLOW };
     line(format!("{colour}{}{PLAIN}\n", escape_controls(&head.headline())));
-    let o = &head.operations;
-    if o.called > 0 {
-        line(format!(
-            "operations    {} called: {} ok, {} failed, {} unknown · {:.1} ok/s",
-            grouped(o.called),
-            grouped(o.ok),
-            grouped(o.failed),
-            grouped(o.unknown),
-            head.throughput_per_s
-        ));
-    }
-    if head.latency_ns.count > 0 {
-        let l = &head.latency_ns;
-        line(format!(
-            "latency       p50 {} · p90 {} · p99 {} · p99.9 {} · max {}",
-            rounded(l.p50),
-            rounded(l.p90),
-            rounded(l.p99),
-            rounded(l.p999),
-            rounded(l.max)
-        ));
-    }
+    let work = head.work();
+    work.iter().flat_map(|work| work_lines(record, work)).for_each(&mut line);
     let figure = |one: &KeyFigure| match (one.decimal(), u64::try_from(one.value)) {
         (Some((label, value)), _) => format!("{label} {value}"),
         (_, Ok(ns)) if is_span(&one.metric) => format!("{} {}", one.label, rounded(ns)),
         _ => format!("{} {}", one.label, one.value),
     };
-    let figures: Vec<String> = head.key_figures().iter().map(figure).collect();
+    let figures: Vec<String> = head.key_figures().iter().filter(|one| work.is_none_or(|work| !work.repeats(&one.metric))).map(figure).collect();
     if !figures.is_empty() {
         line(format!("key figures   {}", escape_controls(&figures.join(" · "))));
     }
     out
+}
+
+fn work_lines(record: &Record, work: &Work) -> Vec<String> {
+    let mut lines = Vec::from_iter(work.recovery.map(|recovery| {
+        let total = recovery.total_ns().map_or("not recovered".to_owned(), rounded);
+        let mut parts = vec![format!("{total} from the failure at {}", rounded(recovery.failed_ns))];
+        parts.extend(recovery.phases().iter().map(|(phase, ns)| format!("{phase} {}", rounded(*ns))));
+        format!("recovery      {}", parts.join(" · "))
+    }));
+    let o = record.head.operations;
+    let [called, ok, failed, unanswered] = [o.called, o.ok, o.failed, o.unknown].map(grouped);
+    let operations = format!("operations    {called} called: {ok} ok, {failed} failed, {unanswered} unanswered");
+    let mut rate = format!("{:.1} {}", work.throughput_per_s, work.rate_unit());
+    rate.extend(record.notable_outage(work).map(|ns| format!(" · longest outage {}", rounded(ns))));
+    let is_output = work.unit == WorkUnit::Records;
+    let records = counted(work.latency_ns.map_or(0, |latency| latency.count), "record");
+    lines.push(match is_output {
+        true => format!("output        {records} · {rate}"),
+        false => format!("{operations} · {rate}"),
+    });
+    if let Some(l) = work.latency_ns {
+        let [p50, p90, p99, p999, max] = [l.p50, l.p90, l.p99, l.p999, l.max].map(rounded);
+        lines.push(format!("latency       p50 {p50} · p90 {p90} · p99 {p99} · p99.9 {p999} · max {max}"));
+    }
+    if is_output && o.called > 0 {
+        lines.push(format!("{operations} (the workload's calls, not the job's input)"));
+    }
+    lines
 }
 
 fn messages(head: &RunSummary) -> String {

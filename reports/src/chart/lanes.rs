@@ -10,6 +10,8 @@ use super::timeline::Timeline;
 use super::{Chart, Pen, Quantity, SMALL, X0, X1, paragraph, text};
 use crate::format::{px, text_width};
 
+const NO_DATA: &str = "no data";
+
 /// The height of each of `count` lanes.
 pub(crate) fn height(count: usize) -> f64 {
     match count {
@@ -49,7 +51,8 @@ pub(crate) fn stack(
 /// A lane of stacked areas.
 pub(crate) struct AreaLane<'a> {
     pub(crate) name: &'a str,
-    /// A value per time bucket for each layer, from the bottom up.
+    /// A value per time bucket for each layer, from the bottom up. NaN means no data, and in the
+    /// last bucket it lasts to the end.
     pub(crate) layers: Vec<Vec<f64>>,
 }
 
@@ -82,14 +85,14 @@ pub(crate) fn areas(
     let start = |bucket: usize| real(bucket_ns.saturating_mul(bucket as u64));
     let steps = |values: Vec<f64>| -> Vec<(f64, f64)> {
         let step = |(bucket, value)| [(start(bucket), value), (start(bucket + 1), value)];
-        values.into_iter().enumerate().flat_map(step).collect()
+        values.into_iter().map(|value| value.max(0.0)).enumerate().flat_map(step).collect()
     };
     let (mut legend, mut table) = (Legend::default(), Table::new(&["Series", &time.heading()]));
     for (index, layer) in layers.iter().enumerate() {
         legend.add_color(&layer.label(), Pen::nth(index).color);
         table.headings.push(layer.heading());
     }
-    let mut drawn = Vec::new();
+    let (mut drawn, mut has_gaps) = (Vec::new(), false);
     for lane in lanes {
         for bucket in 0..lane.sums(0).len() {
             let mut row = vec![lane.name.into(), time.cell(start(bucket))];
@@ -104,11 +107,25 @@ pub(crate) fn areas(
                 (canvas.area_under(&steps(lane.sums(index + 1)), Pen::nth(index).color))
             }
         };
+        let sums = lane.sums(layers.len());
+        let (mut gaps, mut at) = (Vec::new(), 0);
+        for run in sums.chunk_by(|a, b| a.is_nan() == b.is_nan()) {
+            let x = |at: usize| {
+                if at == sums.len() { X1 } else { timeline.x(bucket_ns.saturating_mul(at as u64)) }
+            };
+            gaps.extend(run[0].is_nan().then(|| [x(at), x(at + run.len())]));
+            at += run.len();
+        }
+        has_gaps |= !gaps.is_empty();
         let content = html! {
+            @for gap in gaps { (super::bar(gap, height / 2.0 + 2.0, height - 4.0, super::GRID, NO_DATA)) }
             (canvas::layer(&shapes))
             (text((X1 + 4.0, height - 4.0), SMALL - 0.5, "start", &peak))
         };
         drawn.push((lane.name, content));
+    }
+    if has_gaps {
+        legend.add_color(NO_DATA, super::GRID);
     }
     Some(stack(timeline, &drawn, height, legend, table))
 }

@@ -1,7 +1,7 @@
 //! The top of a run report: the verdict and the most important metrics.
 
 use maud::{Markup, html};
-use rehearsal_sim::record::{Record, RunSummary};
+use rehearsal_sim::record::{Record, Recovery, Work, WorkUnit};
 
 use super::parts::{Headline, tile};
 use crate::format::{count, metric, rate, span};
@@ -32,6 +32,7 @@ pub(crate) fn verdict(record: &Record) -> Markup {
     html! {
         header {
             (headline.draw())
+            p class="lead" { (super::answer::answer(record)) }
             (super::introduction::draw(record.trace.narration()))
             @if let Some(why) = &head.legally_stuck {
                 p class="note stuck" { strong { "Stalled: " } (why) }
@@ -43,10 +44,13 @@ pub(crate) fn verdict(record: &Record) -> Markup {
     }
 }
 
-/// Renders tiles for the protocol's key metrics, followed by those for client operations.
-pub(crate) fn key_figures(head: &RunSummary) -> Markup {
-    let figures = head.key_figures();
+/// Renders tiles for the run's work, followed by those for the protocol's key metrics.
+pub(crate) fn key_figures(record: &Record) -> Markup {
+    let (work, mut figures) = (record.head.work(), record.head.key_figures());
+    figures.retain(|one| work.is_none_or(|work| !work.repeats(&one.metric)));
     html! {
+        @if let Some(one) = work.and_then(|work| work.recovery) { dl class="tiles" { (recovery(one)) } }
+        @if let Some(work) = work { dl class="tiles" { (measures(record, &work)) } }
         @if !figures.is_empty() {
             dl class="tiles" {
                 @for one in &figures {
@@ -56,28 +60,34 @@ pub(crate) fn key_figures(head: &RunSummary) -> Markup {
                 }
             }
         }
-        @if head.operations.called > 0 { dl class="tiles" { (operations(head)) } }
     }
 }
 
-fn operations(head: &RunSummary) -> Markup {
-    let (operations, latency) = (head.operations, head.latency_ns);
+fn recovery(recovery: Recovery) -> Markup {
+    let total = recovery.total_ns().map_or("not recovered".to_owned(), span);
+    html! {
+        (tile("recovery time", &total, &format!("from the failure at {}", span(recovery.failed_ns))))
+        @for (phase, ns) in recovery.phases() { (tile(phase, &span(ns), "")) }
+    }
+}
+
+fn measures(record: &Record, work: &Work) -> Markup {
+    let operations = record.head.operations;
     let mut rest = format!("of {}", count(operations.called));
-    for (number, outcome) in [(operations.failed, "failed"), (operations.unknown, "unfinished")] {
+    for (number, outcome) in [(operations.failed, "failed"), (operations.unknown, "unanswered")] {
         if number > 0 {
             rest += &format!("; {} {outcome}", count(number));
         }
     }
     html! {
-        (tile("successful operations", &count(operations.ok), &rest))
-        @if latency.count > 0 {
-            (tile("throughput", &rate(head.throughput_per_s), "ops/s"))
+        @if work.unit == WorkUnit::Operations { (tile("successful operations", &count(operations.ok), &rest)) }
+        @if let Some(latency) = work.latency_ns {
+            (tile("throughput", &rate(work.throughput_per_s), work.rate_unit()))
             (tile("p50 latency", &span(latency.p50), &format!("mean {}", span(latency.mean))))
             (tile("p99 latency", &span(latency.p99), &format!("max {}", span(latency.max))))
         }
-        // With one operation, this would only repeat its latency.
-        @if let Some(longest) = head.metrics.get("unavailable_ns").filter(|_| operations.called > 1) {
-            (tile("unavailable", &metric("unavailable_ns", *longest), "longest period"))
+        @if let Some(longest) = record.notable_outage(work) {
+            (tile("longest outage", &span(longest), "work waited, none completed"))
         }
     }
 }

@@ -1,5 +1,6 @@
 //! The report of one run, and the HTML skeleton that all pages share.
 
+mod answer;
 mod checks;
 mod head;
 mod introduction;
@@ -54,7 +55,7 @@ pub fn report_with(record: &Record, reproduce: &Reproduce, replay: &Replay) -> S
             (head::verdict(record))
             @if is_replay_first { (replay::section(record, replay)) }
             (violation::draw(record, reproduce))
-            (head::key_figures(head))
+            (head::key_figures(record))
             (plot::sections(record, Position::BeforeReplay))
             @if !is_replay_first { (replay::section(record, replay)) }
             (plot::sections(record, Position::AfterReplay))

@@ -26,7 +26,7 @@ pub(super) fn over_time(record: &Record) -> Vec<Figure> {
     let data = &record.series;
     let columns = [(50, &data.p50_ns), (99, &data.p99_ns), (100, &data.max_ns)];
     let columns = columns.map(|(percentile, values)| (percentile, values.clone()));
-    let subject = "Latency of successful operations, by completion time";
+    let subject = "Latency of successful client operations, by completion time";
     Vec::from_iter(time_plot(record, data.bucket_ns, &columns, "Latency", subject))
 }
 
@@ -87,13 +87,24 @@ fn time_plot(
         let name = if *percentile == 100 { "max".to_owned() } else { format!("p{percentile}") };
         Series::new(&name, Pen::nth(index), Style::Steps, steps.latencies(values, *percentile))
     };
-    let series: Vec<Series> = columns.iter().enumerate().map(line).collect();
+    let mut series: Vec<Series> = columns.iter().enumerate().map(line).collect();
     let (y, note) = axis(&series)?;
     let mut caption = format!("{subject}, {}.{note}", steps.describe());
+    let table = xy::over_time(&Timeline::of(record), &y, &series).table;
+    // Two lines in one place would blend into a third colour.
+    if let [.., lower, top] = series.as_mut_slice() {
+        let mut below = lower.points.iter();
+        top.points.retain(|point| below.next().is_none_or(|below| point.y > below.y));
+        if top.points.len() < lower.points.len() {
+            caption += " The highest percentile is drawn only where it exceeds the next.";
+        }
+    }
     if steps.is_merged() {
         caption += " Each interval shows the median p50 and the highest tail of its sub-intervals.";
     }
-    Some(xy::over_time(&Timeline::of(record), &y, &series).titled(title, &caption))
+    let mut chart = xy::over_time(&Timeline::of(record), &y, &series);
+    chart.table = table;
+    Some(chart.titled(title, &caption))
 }
 
 pub(super) fn by_percentile(record: &Record) -> Vec<Figure> {

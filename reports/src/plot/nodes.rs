@@ -83,7 +83,8 @@ fn share_over_time(
         return None;
     }
     let threshold = sums.iter().copied().fold(1.0, f64::max) / 10.0;
-    let share = |(part, sum): (f64, &f64)| if *sum < threshold { 0.0 } else { 100.0 * part / sum };
+    let share =
+        |(part, sum): (f64, &f64)| if *sum < threshold { f64::NAN } else { 100.0 * part / sum };
     let lane = |&(node, name)| AreaLane {
         name,
         layers: vec![buckets(series, node).zip(&sums).map(share).collect()],
@@ -92,7 +93,7 @@ fn share_over_time(
     let layers = [Quantity::new("Share of the total", "%")];
     let caption = format!(
         "Measured per {} interval; an equal share is {}\u{a0}%. Intervals below a tenth of the peak load \
-         are shown as 0.",
+         have no data.",
         span(series.bucket_ns),
         rate(100.0 / nodes.len() as f64)
     );

@@ -40,7 +40,9 @@ pub(super) fn draw(record: &Record) -> Vec<Figure> {
     if !all_lanes(record).any(|(_, buckets)| is_time_series(buckets)) {
         return figures;
     }
-    for course in record.courses.iter().filter(|course| course.percentile.is_none()) {
+    for course in
+        record.courses.iter().filter(|course| course.percentile.is_none() && !course.is_auxiliary())
+    {
         if !is_throughput(course) && !super::calls::is_drawn_here(course) {
             figures.extend(figure(record, course));
         }
@@ -52,7 +54,7 @@ pub(super) fn draw(record: &Record) -> Vec<Figure> {
 }
 
 fn all_lanes(record: &Record) -> impl Iterator<Item = &(String, Vec<u64>)> {
-    record.courses.iter().flat_map(|course| &course.lanes)
+    record.courses.iter().filter(|course| !course.is_auxiliary()).flat_map(|course| &course.lanes)
 }
 
 /// Selects the lanes to draw. If some are omitted, also returns a caption sentence about that.
@@ -89,9 +91,22 @@ pub(super) fn figure(record: &Record, course: &ComponentSeries) -> Option<Figure
         (false, None) => (Quantity::metric(name, &title), 1.0),
     };
     let (shown, omission) = select(&course.lanes, is_min);
+    let gaps = record.courses.iter().find(|one| one.name == ComponentSeries::gaps_of(&course.name));
+    let values = |name: &str, buckets: &[u64]| -> Vec<f64> {
+        let gaps = gaps.and_then(|gaps| gaps.lanes.iter().find(|(of, _)| of == name));
+        let is_gap = |at| gaps.is_some_and(|(_, gaps)| gaps.get(at) == Some(&1));
+        let value =
+            |(at, value): (usize, &u64)| if is_gap(at) { f64::NAN } else { real(*value) / divisor };
+        buckets.iter().enumerate().map(value).collect()
+    };
     let mut lanes = Vec::new();
     for (name, buckets) in shown {
-        let values = buckets.iter().map(|value| real(*value) / divisor).collect();
+        let mut values = values(name, buckets);
+        // A maximum is stored only up to its last sample.
+        values.extend(
+            (!course.is_sum && bucket * (values.len() as f64) < real(record.head.virtual_ns))
+                .then_some(f64::NAN),
+        );
         lanes.push(AreaLane { name, layers: vec![values] });
     }
     // Every plot lists the operators in the same order.
@@ -112,13 +127,16 @@ pub(super) fn figure(record: &Record, course: &ComponentSeries) -> Option<Figure
     let layers = [quantity];
     let mut chart = lanes::areas(&Timeline::of(record), course.bucket_ns, &layers, &lanes)?;
     let time = Quantity::time();
-    let point = |(bucket, value): (u64, &u64)| {
+    let point = |(bucket, value): (u64, f64)| {
         let start = real(course.bucket_ns.saturating_mul(bucket));
-        (time.cell(start), layers[0].cell(real(*value) / divisor))
+        (time.cell(start), layers[0].cell(value))
     };
     for (name, buckets) in &course.lanes {
         if lanes.iter().all(|lane| lane.name != name) {
-            chart.table.undrawn.push((name.clone(), (0..).zip(buckets).map(point).collect()));
+            chart
+                .table
+                .undrawn
+                .push((name.clone(), (0..).zip(values(name, buckets)).map(point).collect()));
         }
     }
     Some(chart.titled(&title, caption.trim_start()))

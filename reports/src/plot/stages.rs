@@ -11,6 +11,8 @@ use crate::chart::timeline::Timeline;
 use crate::chart::{Chart, Color, Figure, Pen, Quantity, SMALL, WIDTH, bar, lanes, text};
 use crate::format::{self, text_width};
 
+/// The final stages that colour an activity's whole bar.
+const OUTCOMES: [&str; 4] = ["complete", "aborted", "expired", "subsumed"];
 const MAX_ROWS: usize = 20;
 const ROW: f64 = 16.0;
 const OVERVIEW_HEIGHT: f64 = 300.0;
@@ -67,11 +69,20 @@ fn is_parallel(rows: &[Activity<'_>]) -> bool {
     2 * overlapping.count() > rows.len()
 }
 
+/// The start and end of each stage, and the name that gives it its colour.
+fn segments<'a>(row: &Activity<'a>) -> Vec<([u64; 2], &'a str)> {
+    let (first, last) = (row[0], row[row.len() - 1]);
+    if row.len() > 1 && OUTCOMES.contains(&last.stage.as_str()) {
+        return vec![([first.at_ns, last.at_ns], &last.stage)];
+    }
+    row.windows(2).map(|pair| ([pair[0].at_ns, pair[1].at_ns], pair[0].stage.as_str())).collect()
+}
+
 /// Adds the stages of `rows` to `stages`, whose order determines the colours.
 fn legend<'a>(rows: &[Activity<'a>], stages: &mut Vec<&'a str>) -> Legend {
-    for pair in rows.iter().flat_map(|row| row.windows(2)) {
-        if !stages.contains(&pair[0].stage.as_str()) {
-            stages.push(&pair[0].stage);
+    for (_, name) in rows.iter().flat_map(segments) {
+        if !stages.contains(&name) {
+            stages.push(name);
         }
     }
     let mut legend = Legend::default();
@@ -100,10 +111,10 @@ fn overview<'a>(
     let height = OVERVIEW_HEIGHT / rows.len() as f64;
     let bars = html! {
         @for (index, row) in rows.iter().enumerate() {
-            @for pair in row.windows(2) {
-                @let span = [timeline.x(pair[0].at_ns), timeline.x(pair[1].at_ns)];
+            @for (times, stage) in segments(row) {
+                @let span = times.map(|at| timeline.x(at));
                 @let y = height * (index as f64 + 0.5);
-                (bar(span, y, height * 0.8, color(stages, &pair[0].stage), &pair[0].of))
+                (bar(span, y, height * 0.8, color(stages, stage), &row[0].of))
             }
         }
     };
@@ -123,10 +134,10 @@ fn lane(timeline: &Timeline<'_>, row: &Activity<'_>, stages: &[&str]) -> Markup 
         _ => (WIDTH - 2.0, "end"),
     };
     html! {
-        @for pair in row.windows(2) {
-            @let (from, stage) = (timeline.x(pair[0].at_ns), &pair[0].stage);
-            @let to = timeline.x(pair[1].at_ns).max(from + 2.0);
-            @let tip = format!("{stage}, from {}", format::instant(pair[0].at_ns));
+        @for ([start, end], stage) in segments(row) {
+            @let from = timeline.x(start);
+            @let to = timeline.x(end).max(from + 2.0);
+            @let tip = format!("{stage}, from {}", format::instant(start));
             (bar([from, to], ROW / 2.0, ROW - 4.0, color(stages, stage), &tip))
         }
         (text((x, ROW - 4.0), SMALL, anchor, &outcome))

@@ -1,7 +1,7 @@
 //! Throughput over time: operations per second, or records per second for a stream job.
 
 use rehearsal_core::sort::CompactSort;
-use rehearsal_sim::record::{ComponentSeries, Record};
+use rehearsal_sim::record::{ComponentSeries, Record, Work, WorkUnit};
 
 use super::{is_time_series, operators};
 use crate::chart::axis::{Axis, real};
@@ -14,7 +14,30 @@ use crate::format;
 
 pub(super) fn draw(record: &Record) -> Vec<Figure> {
     let streams = record.courses.iter().filter(|course| operators::is_throughput(course));
-    operations(record).into_iter().chain(streams.filter_map(|one| records(record, one))).collect()
+    let stages = streams.filter_map(|one| records(record, one));
+    output(record).into_iter().chain(operations(record)).chain(stages).collect()
+}
+
+fn mean(work: &Work) -> String {
+    let (from, to) = (format::span(work.from_ns), format::span(work.to_ns));
+    format!(
+        "From {from} to {to}, the mean is {} {}.",
+        format::rate(work.throughput_per_s),
+        work.rate_unit()
+    )
+}
+
+fn output(record: &Record) -> Option<Figure> {
+    let (data, work) = (record.output_series()?, record.head.work()?);
+    let steps = Steps::new(data.ok.len(), data.bucket_ns, record.head.virtual_ns);
+    let series = [Series::new("output", Pen::nth(0), Style::Steps, steps.rates(&data.ok))];
+    let caption = format!(
+        "Records that became visible, including duplicates, {}. {}",
+        steps.describe(),
+        mean(&work)
+    );
+    is_time_series(&data.ok)
+        .then(|| figure(record, "Output throughput", "records/s", &series, &caption))
 }
 
 fn operations(record: &Record) -> Option<Figure> {
@@ -30,12 +53,17 @@ fn operations(record: &Record) -> Option<Figure> {
         .iter()
         .map(|(name, pen, counts)| Series::new(name, *pen, Style::Steps, steps.rates(counts)))
         .collect();
-    let caption = format!(
-        "Measured {}. The mean is {} successful operations per second.",
-        steps.describe(),
-        format::rate(record.head.throughput_per_s)
-    );
-    Some(figure(record, "ops/s", &series, &caption))
+    let note = match record.head.work() {
+        Some(work) if work.unit == WorkUnit::Operations => mean(&work),
+        _ => "These are client operations, not the job's output.".to_owned(),
+    };
+    Some(figure(
+        record,
+        "Throughput",
+        "ops/s",
+        &series,
+        &format!("Measured {}. {note}", steps.describe()),
+    ))
 }
 
 fn records(record: &Record, course: &ComponentSeries) -> Option<Figure> {
@@ -58,23 +86,28 @@ fn records(record: &Record, course: &ComponentSeries) -> Option<Figure> {
     };
     let series: Vec<Series> = course.lanes.iter().enumerate().map(line).collect();
     let mut caption = format!("Records processed at each stage, measured {}.", steps.describe());
+    if !course.again.is_empty() {
+        caption += " After a recovery, the job replays records and works off its backlog.";
+    }
     let is_finished = record.head.metrics.get("jobs_finished").is_some_and(|jobs| *jobs > 0);
     if is_finished && course.lanes.iter().any(|(_, counts)| ends_with_peak(counts)) {
         caption +=
             " The final peak includes buffered records, which are flushed when the input ends.";
     }
-    Some(figure(record, "records/s", &series, &caption))
+    Some(figure(record, "Throughput", "records/s", &series, &caption))
 }
 
-/// Whether either of the last two buckets exceeds the five before them by more than 25 %.
+/// Whether either of the last two buckets exceeds all earlier ones by more than 25 %.
 fn ends_with_peak(counts: &[u64]) -> bool {
     let max = |skip, take| counts.iter().rev().skip(skip).take(take).max().copied().map(real);
-    max(0, 2).zip(max(2, 5)).is_some_and(|(last, before)| before > 0.0 && last > 1.25 * before)
+    max(0, 2)
+        .zip(max(2, usize::MAX))
+        .is_some_and(|(last, before)| before > 0.0 && last > 1.25 * before)
 }
 
-fn figure(record: &Record, unit: &str, series: &[Series], caption: &str) -> Figure {
+fn figure(record: &Record, title: &str, unit: &str, series: &[Series], caption: &str) -> Figure {
     let y = Axis::from_zero(Quantity::new("Throughput", unit), &xy::y_values(series));
-    xy::over_time(&Timeline::of(record), &y, series).titled("Throughput", caption)
+    xy::over_time(&Timeline::of(record), &y, series).titled(title, caption)
 }
 
 fn totals(course: &ComponentSeries) -> Option<Figure> {

@@ -194,6 +194,12 @@ impl ComponentSeries {
 
 #[doc(hidden)]
 impl Record {
+    /// The longest outage, unless it is only the ordinary wait for a reply.
+    pub fn notable_outage(&self, work: &Work) -> Option<u64> {
+        let is_single = work.unit == WorkUnit::Operations && self.head.operations.called == 1;
+        work.outage_ns.filter(|ns| !is_single && (!self.faults.is_empty() || *ns >= 1_000_000_000))
+    }
+
     /// The run's [work](RunSummary::work) over time.
     pub fn work_series(&self) -> Cow<'_, Series> {
         self.output_series().map_or(Cow::Borrowed(&self.series), Cow::Owned)

@@ -37,6 +37,7 @@ impl Metadata {
 
     fn count_restart(&mut self, fx: &mut Fx<'_>) {
         self.restarts += 1;
+        fx.band(&"restart".into(), "recovery", true);
         count_restart(self.restarts, fx);
     }
 }
@@ -228,7 +229,11 @@ impl Application for JobManager {
             Message::Disconnect { incarnation } => self.workers.remove((from, incarnation)),
             Message::Initializing { attempt } | Message::Running { attempt } => {
                 if let Some(index) = self.region_of(attempt) {
+                    let was_running = self.regions[index].is_running();
                     self.regions[index].on_deployed(from, message == Message::Running { attempt });
+                    if !was_running && self.regions.iter().all(Region::is_running) {
+                        fx.band(&"restart".into(), "recovery", false);
+                    }
                 }
             }
             Message::TaskFailed { attempt } => {
