@@ -12,11 +12,11 @@ use crate::toml_text;
 pub fn starter(entry: &Entry) -> String {
     let mut text = format!(
         "# {}\n\
-         # `rehearsal schema --reference` documents every key.\n\
          title = {}\n\
          protocol = {}\n\
          duration = \"20s\"\n\
-         seed = 1                  # --seed overrides this\n",
+         seed = 1                  # --seed overrides this\n\
+         # `rehearsal schema --reference` documents every key.\n",
         entry.summary,
         toml_text::value(&Value::from(format!("{}: starter scenario", entry.name))),
         toml_text::value(&Value::from(entry.name)),
@@ -43,23 +43,35 @@ pub fn starter(entry: &Entry) -> String {
             "order = \"fifo\"            # the protocol is slow if links reorder messages\n",
         );
     }
-    // If the protocol's starter settings define a workload, they also define its expectations, so
-    // neither is added here.
-    let has_workload = !entry.operations.is_empty()
+    // If the protocol's starter settings define a workload or a fault, they also define their
+    // expectations.
+    let is_complete = text.contains("\n[[fault]]");
+    let has_workload = !is_complete
+        && !entry.operations.is_empty()
         && (entry.roles)().iter().any(|r| r.takes_calls)
         && !text.contains("\n[workload]\n");
     if has_workload {
         workload(&mut text, entry);
     }
-    let dynamic = if uses(entry, Feature::Leader) { "leader" } else { "minority" };
+    if !is_complete {
+        fault(&mut text, entry);
+    }
+    expectations(&mut text, entry, has_workload);
+    text
+}
+
+fn fault(text: &mut String, entry: &Entry) {
+    let target = match (entry.ranks.contains(&"leader"), uses(entry, Feature::Leader)) {
+        (true, true) => r#""leader"          # or "n1", a list, a role, "any""#,
+        (_, true) => r#""n1"              # or a list, a role, "any", "leader""#,
+        _ => r#""n1"              # or a list, a role, "any", "minority""#,
+    };
     text.push_str(&format!(
         "\n[[fault]]                 # one table per fault\n\
          at = \"5s\"\n\
-         crash = \"n1\"              # or a list, a role, \"any\", \"{dynamic}\"\n\
+         crash = {target}\n\
          restart_after = \"3s\"\n",
     ));
-    expectations(&mut text, entry, has_workload);
-    text
 }
 
 /// Whether the protocol uses `feature`. One that does not declare its features is assumed to use
@@ -167,7 +179,9 @@ fn expectations(text: &mut String, entry: &Entry, has_workload: bool) {
     if has_workload {
         text.push_str(
             "\n[[expect]]                # the longest interval without a successful operation\n\
-             unavailable_at_most = \"5s\"\n",
+             unavailable_at_most = \"5s\"\n\
+             \n[[expect]]                # from the end of the fault until the system works as before\n\
+             recovered_within = \"10s\"\n",
         );
     }
 }

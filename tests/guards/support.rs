@@ -11,9 +11,13 @@ use rehearsal::sim::record::{Latency, OperationCounts, Record, RunVerdict};
 /// Engine metrics that count events. Like the digest, they can change without any effect on users.
 const EVENT_COUNTS: &[&str] = &["bug_evaluations", "timers_fired"];
 
-/// The scenario that `rehearsal new` writes for a protocol.
+/// The scenario that `rehearsal new` writes for a protocol, unless that departs from the defaults.
 pub(crate) fn starter(entry: &Entry) -> String {
-    scenarios::starter(entry)
+    match entry.name {
+        "dataflow" => include_str!("bases/dataflow.toml").to_owned(),
+        "load-balancing" => include_str!("bases/load-balancing.toml").to_owned(),
+        _ => scenarios::starter(entry),
+    }
 }
 
 /// Loads a scenario text with overrides such as `network.loss=0.1`.

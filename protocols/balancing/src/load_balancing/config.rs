@@ -457,6 +457,8 @@ fn thousandths(speed: f64) -> f64 {
 }
 
 impl protocol::Config for Config {
+    const STARTER: Option<&'static str> = Some(include_str!("starter.toml"));
+
     fn extension() -> Option<Extension<Config>> {
         Some(Extension::of::<Options>())
     }

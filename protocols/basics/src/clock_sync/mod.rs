@@ -123,6 +123,17 @@ impl Default for Config {
     }
 }
 impl protocol::Config for Config {
+    const STARTER: Option<&'static str> = Some(
+        r#"
+[clock-sync]
+method = "ntp"            # or "cristian"
+interval = "1s"
+
+[[expect]]
+error_within_half_the_round_trip = true
+"#,
+    );
+
     fn review(&self, _round_trip: Span) -> Vec<ConfigDiagnostic> {
         let mut remarks = Vec::new();
         if self.interval == Span::ZERO {

@@ -88,6 +88,17 @@ impl Default for Config {
 }
 
 impl protocol::Config for Config {
+    const STARTER: Option<&'static str> = Some(
+        r#"
+[message-queue]
+visibility_timeout = "30s"  # how long a delivered message is hidden from other consumers
+processing_time = "2ms"   # per message, at a consumer
+
+[[expect]]                # no accepted message is lost
+at_least_once = true
+"#,
+    );
+
     fn review(&self, _: Span) -> Vec<ConfigDiagnostic> {
         let warning = |key, message, help: &str| ConfigDiagnostic {
             is_error: false,

@@ -82,6 +82,7 @@ impl protocol::Config for Config {
 algorithm = "chord"       # or "kademlia"
 stabilize_interval = "1s"
 refresh_interval = "1s"
+attempts = 3              # with 2, message loss sometimes evicts a live successor
 
 [[expect]]                # every successor pointer is correct at the end
 metric.wrong_successors = { max = 0 }

@@ -359,6 +359,8 @@ pub(super) fn error(key: &'static str, message: &str, help: &str) -> ConfigDiagn
 }
 
 impl protocol::Config for Config {
+    const STARTER: Option<&'static str> = Some(include_str!("starter.toml"));
+
     fn extension() -> Option<Extension<Config>> {
         Some(Extension::of::<Options>())
     }
