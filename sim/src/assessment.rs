@@ -41,6 +41,8 @@ pub struct Output {
     pub open_partitions: Vec<u32>,
     /// The age of the oldest unread input at the end.
     pub unread: Span,
+    /// The number of records that were output, without duplicates.
+    pub distinct: u64,
     /// How long output may be held back until a commit.
     pub commit_interval: Span,
 }

@@ -194,7 +194,12 @@ fn headline_and_measures(record: &Record, wall_ns: u64, overrides: &str) -> Stri
         (_, Ok(ns)) if is_span(&one.metric) => format!("{} {}", one.label, rounded(ns)),
         _ => format!("{} {}", one.label, one.value),
     };
-    let figures: Vec<String> = head.key_figures().iter().filter(|one| work.is_none_or(|work| !work.repeats(&one.metric))).map(figure).collect();
+    let figures: Vec<String> = head
+        .key_figures()
+        .iter()
+        .filter(|one| work.is_none_or(|work| !work.repeats(&one.metric)))
+        .map(figure)
+        .collect();
     if !figures.is_empty() {
         line(format!("key figures   {}", escape_controls(&figures.join(" · "))));
     }
@@ -204,24 +209,30 @@ fn headline_and_measures(record: &Record, wall_ns: u64, overrides: &str) -> Stri
 fn work_lines(record: &Record, work: &Work) -> Vec<String> {
     let mut lines = Vec::from_iter(work.recovery.map(|recovery| {
         let total = recovery.total_ns().map_or("not recovered".to_owned(), rounded);
-        let mut parts = vec![format!("{total} from the failure at {}", rounded(recovery.failed_ns))];
-        parts.extend(recovery.phases().iter().map(|(phase, ns)| format!("{phase} {}", rounded(*ns))));
+        let mut parts =
+            vec![format!("{total} from the failure at {}", rounded(recovery.failed_ns))];
+        parts.extend(
+            recovery.phases().iter().map(|(phase, ns)| format!("{phase} {}", rounded(*ns))),
+        );
         format!("recovery      {}", parts.join(" · "))
     }));
     let o = record.head.operations;
     let [called, ok, failed, unanswered] = [o.called, o.ok, o.failed, o.unknown].map(grouped);
-    let operations = format!("operations    {called} called: {ok} ok, {failed} failed, {unanswered} unanswered");
+    let operations =
+        format!("operations    {called} called: {ok} ok, {failed} failed, {unanswered} unanswered");
     let mut rate = format!("{:.1} {}", work.throughput_per_s, work.rate_unit());
     rate.extend(record.notable_outage(work).map(|ns| format!(" · longest outage {}", rounded(ns))));
     let is_output = work.unit == WorkUnit::Records;
-    let records = counted(work.latency_ns.map_or(0, |latency| latency.count), "record");
+    let records = counted(work.completed, "distinct record");
     lines.push(match is_output {
         true => format!("output        {records} · {rate}"),
         false => format!("{operations} · {rate}"),
     });
     if let Some(l) = work.latency_ns {
         let [p50, p90, p99, p999, max] = [l.p50, l.p90, l.p99, l.p999, l.max].map(rounded);
-        lines.push(format!("latency       p50 {p50} · p90 {p90} · p99 {p99} · p99.9 {p999} · max {max}"));
+        lines.push(format!(
+            "latency       p50 {p50} · p90 {p90} · p99 {p99} · p99.9 {p999} · max {max}"
+        ));
     }
     if is_output && o.called > 0 {
         lines.push(format!("{operations} (the workload's calls, not the job's input)"));

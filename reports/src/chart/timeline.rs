@@ -86,11 +86,13 @@ impl Timeline<'_> {
 fn protocol_bands(stages: &[StageChange]) -> Vec<FaultBand> {
     let mut bands: Vec<FaultBand> = Vec::new();
     for change in stages {
+        // The stored interval is one phase of what reports call the recovery.
+        let kind = if change.stage == "recovery" { "restore" } else { &change.stage };
         let mut open = bands.iter_mut();
-        let open = open.find(|band| band.kind == change.stage && band.to_ns.is_none());
+        let open = open.find(|band| band.kind == kind && band.to_ns.is_none());
         match (change.begins, open) {
             (Some(true), None) => bands.push(FaultBand {
-                kind: change.stage.clone(),
+                kind: kind.to_owned(),
                 label: change.of.clone(),
                 from_ns: change.at_ns,
                 to_ns: None,

@@ -48,13 +48,28 @@ fn outage(record: &Record, work: &Work) -> Option<String> {
         [one] => format!("one fault at {} ({} {})", span(one.from_ns), one.kind, one.label),
         all => plural(all.len() as u64, "fault"),
     };
-    Some(format!("with {faults}, the longest outage was {}", span(record.notable_outage(work)?)))
+    let (outage, series) = (record.notable_outage(work)?, &record.series);
+    // A slow node delays its share of the operations, and the others keep the outage short.
+    let calm = usize::try_from(record.faults[0].from_ns / series.bucket_ns.max(1)).ok()?;
+    let before = series.max_ns.iter().take(calm).flatten().max();
+    let slowest = record.head.latency_ns.max;
+    Some(match before.filter(|before| slowest / 4 > outage.max(**before)) {
+        Some(before) => format!(
+            "with {faults}, the highest latency rose from {} to {}, and the longest outage was {}",
+            span(*before),
+            span(slowest),
+            span(outage)
+        ),
+        None => format!("with {faults}, the longest outage was {}", span(outage)),
+    })
 }
 
 fn service(record: &Record, work: &Work) -> String {
     let done = work.latency_ns.map_or(0, |latency| latency.count);
     let text = match work.unit {
-        WorkUnit::Records => format!("the system output {}", plural(done, "record")),
+        WorkUnit::Records => {
+            format!("the system output {}", plural(work.completed, "distinct record"))
+        }
         _ => format!(
             "{} of {} succeeded",
             count(done),

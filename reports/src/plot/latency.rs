@@ -91,12 +91,17 @@ fn time_plot(
     let (y, note) = axis(&series)?;
     let mut caption = format!("{subject}, {}.{note}", steps.describe());
     let table = xy::over_time(&Timeline::of(record), &y, &series).table;
+    let peak = xy::y_values(&series).into_iter().fold(0.0, f64::max);
     // Two lines in one place would blend into a third colour.
     if let [.., lower, top] = series.as_mut_slice() {
-        let mut below = lower.points.iter();
-        top.points.retain(|point| below.next().is_none_or(|below| point.y > below.y));
-        if top.points.len() < lower.points.len() {
-            caption += " The highest percentile is drawn only where it exceeds the next.";
+        let has_max = columns.last().is_some_and(|(percentile, _)| *percentile == 100);
+        let (p99, other, name) = if has_max { (lower, top, "max") } else { (top, lower, "p95") };
+        let is_apart =
+            |a: f64, b: f64| (a - b).abs() > if y.is_log() { 0.15 * a } else { 0.02 * peak };
+        let mut tail = p99.points.iter();
+        other.points.retain(|point| tail.next().is_none_or(|tail| is_apart(tail.y, point.y)));
+        if other.points.len() < p99.points.len() {
+            caption += &format!(" The line for {name} is left out where it would cover p99.");
         }
     }
     if steps.is_merged() {

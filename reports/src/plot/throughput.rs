@@ -32,7 +32,7 @@ fn output(record: &Record) -> Option<Figure> {
     let steps = Steps::new(data.ok.len(), data.bucket_ns, record.head.virtual_ns);
     let series = [Series::new("output", Pen::nth(0), Style::Steps, steps.rates(&data.ok))];
     let caption = format!(
-        "Records that became visible, including duplicates, {}. {}",
+        "Records that became visible, {}. {} The line includes duplicates, and the mean does not.",
         steps.describe(),
         mean(&work)
     );

@@ -24,7 +24,7 @@ const RECOVERY: [&str; 4] = keys!("failed", "detected", "restored", "caught_up")
 pub enum WorkUnit {
     /// Successful client operations.
     Operations,
-    /// Records that became visible at a sink or consumer, including duplicates.
+    /// Records that became visible at a sink or consumer.
     Records,
 }
 
@@ -38,7 +38,9 @@ pub struct Work {
     pub from_ns: u64,
     /// The end of that period.
     pub to_ns: u64,
-    /// The work completed in that period, per second.
+    /// The work completed in that period, without duplicates.
+    pub completed: u64,
+    /// The same per second.
     pub throughput_per_s: f64,
     /// The time from a call to its success, or from a record's creation to its output.
     pub latency_ns: Option<Latency>,
@@ -138,17 +140,18 @@ impl RunSummary {
         } else {
             return None;
         };
-        let (from_ns, to_ns, throughput_per_s) = match PERIOD.map(get) {
+        let (from_ns, to_ns, completed, throughput_per_s) = match PERIOD.map(get) {
             [Some(from), Some(to), Some(count)] => {
-                (from, to, count as f64 * 1e9 / to.saturating_sub(from).max(1) as f64)
+                (from, to, count, count as f64 * 1e9 / to.saturating_sub(from).max(1) as f64)
             }
-            _ => (0, self.virtual_ns, self.throughput_per_s),
+            _ => (0, self.virtual_ns, self.operations.ok, self.throughput_per_s),
         };
         let [failed, detected_ns, restored_ns, caught_up_ns] = RECOVERY.map(get);
         Some(Work {
             unit,
             from_ns,
             to_ns,
+            completed,
             throughput_per_s,
             latency_ns: (latency.count > 0).then_some(latency),
             outage_ns: get(OUTAGE[0]).or(get("unavailable_ns")),

@@ -221,6 +221,7 @@ impl Protocol for MessageQueue {
         let reason = "too many messages were never processed to measure this percentile";
         crate::kafka::checks::exclude_missing(run, sent.saturating_sub(processed), sent, reason);
         let has_stalled = delivery::has_stalled(config, run);
+        run.output().distinct = processed;
         run.output().reader = Some("consumer");
         run.output().open_partitions.extend(has_stalled.then_some(0));
         if run.metric("processed") == 0 {

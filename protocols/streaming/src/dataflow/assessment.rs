@@ -29,6 +29,8 @@ pub(super) fn assess(config: &Config, run: &mut Assessment) {
     if !is_unbounded {
         run.job(status);
     }
+    run.output().distinct =
+        (run.metric("results") - run.metric("results_replayed")).max(0).unsigned_abs();
     let holds_back = config.has_batches()
         || (0..graph.tasks.len()).any(|task| graph.sink(task) == Some(Sink::Transactional));
     run.output().commit_interval =

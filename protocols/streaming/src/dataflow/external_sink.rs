@@ -231,6 +231,7 @@ impl ExternalSink {
         let update = self.apply(config, &arrival, buffer, appends);
         let visible = update.visible.iter().map(|buffer| buffer.records.len() as u64);
         fx.count("results", visible.sum());
+        fx.count("results_replayed", update.replayed);
         fx.count("transactions_timed_out", update.timed_out);
         let graph = config.graph(way.savepoints as usize);
         let task = graph.channels[way.channel as usize].from;

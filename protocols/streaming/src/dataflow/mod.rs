@@ -111,6 +111,7 @@ pub mod operator;
 mod options;
 #[doc(hidden)]
 pub mod oracle;
+mod overdue;
 mod random_job;
 #[doc(hidden)]
 pub mod record;
@@ -445,6 +446,7 @@ impl Protocol for Dataflow {
         "state_entries_max",
         "results",
         "results_repeated",
+        "results_replayed",
         "results_missing",
         "transactions_timed_out",
         "overcounted",

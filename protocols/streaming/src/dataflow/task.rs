@@ -368,7 +368,7 @@ impl Task {
             let action = &self.vertex(fx).action;
             let mut out = OperatorOutput::default();
             self.state.advance_watermark(action, advanced, &mut out);
-            self.emit(&out.results, false, fx);
+            self.emit_closed(&out.results, advanced, fx);
             self.output_watermark = advanced;
             if advanced < EventTime::MAX {
                 self.broadcast(Mark::Watermark(advanced));

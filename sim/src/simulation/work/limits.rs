@@ -53,7 +53,8 @@ impl<'a> dyn Engine<'a> + '_ {
             Expect::ThroughputAtLeast { operations, per } => {
                 let (from, to) = limit.during.unwrap_or(output.period);
                 let period = (from, to.min(self.now()));
-                rate_at_least((log.count(period), length(period)), (operations, per), all())
+                let count = log.count(period).min(output.distinct);
+                rate_at_least((count, length(period)), (operations, per), all())
             }
             Expect::UnavailableAtMost(most) => match longest(&output.stalls, window) {
                 span if span > most => Finding::new(&format_against(span, most), false, all()),

@@ -112,7 +112,7 @@ impl<'a> dyn Engine<'a> + '_ {
             let latency = log.latency(ALL_TIME, &output.undelivered);
             let recovery = output.longest_recovery(log, &self.env().bands);
             let mut writer = WorkWriter(&mut results.assessment.metrics);
-            writer.period(output.period.0.0, output.period.1.0, latency.count);
+            writer.period(output.period.0.0, output.period.1.0, output.distinct);
             return writer.output(latency, longest(&output.stalls, ALL_TIME).0, recovery);
         }
         let (period, hidden) =

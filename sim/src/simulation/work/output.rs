@@ -28,6 +28,8 @@ pub(crate) struct MeasuredOutput {
     pub(super) normal: Span,
     /// How far the output was behind at the end, if that is more than usual.
     pub(super) backlog: Option<Span>,
+    /// The number of records, without duplicates.
+    pub(super) distinct: u64,
     pub(super) job: Option<JobStatus>,
 }
 
@@ -66,8 +68,15 @@ impl<'a> dyn Engine<'a> + '_ {
     /// Measures the output, if the protocol has declared one.
     pub(crate) fn measure_output(&self, run: &mut Assessment) -> Option<MeasuredOutput> {
         let (env, end) = (self.env(), self.now());
-        let Output { reader, stalls, undelivered, open_partitions, unread, commit_interval } =
-            run.output.take()?;
+        let Output {
+            reader,
+            stalls,
+            undelivered,
+            open_partitions,
+            unread,
+            distinct,
+            commit_interval,
+        } = run.output.take()?;
         if reader.is_some_and(|role| env.compiled.infos.iter().all(|node| node.role != role)) {
             return None;
         }
@@ -103,6 +112,7 @@ impl<'a> dyn Engine<'a> + '_ {
             normal,
             backlog,
             job: run.job,
+            distinct,
         })
     }
 }

@@ -98,6 +98,7 @@ pub(crate) fn exclude_missing(
 /// them waited, and `failed` is the number that could not be sent. Without this, a consumer that
 /// stops or a producer that gives up would improve the percentiles.
 pub fn bound_latency(run: &mut Assessment, delivered: u64, failed: u64, mut ages: Vec<Span>) {
+    run.output().distinct = delivered;
     run.output().undelivered.clone_from(&ages);
     if delivered == 0 {
         return run.unchecked(&PERCENTILES.map(|(name, _)| name), "no latency was measured");
