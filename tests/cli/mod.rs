@@ -47,6 +47,7 @@ mod outputs;
 mod overwrites;
 mod pipes;
 mod plots;
+mod recomputed;
 mod released;
 mod replay;
 mod report;

@@ -8,3 +8,4 @@ mod generic;
 mod settings;
 mod support;
 mod witness;
+mod work;

@@ -42,7 +42,8 @@ pub(crate) struct ExpectTable {
     pub(crate) p50_at_least: Option<Span>,
     /// Lower bound on the 99th percentile latency of successful operations.
     pub(crate) p99_at_least: Option<Span>,
-    /// Minimum rate of successful operations.
+    /// Minimum rate of successful operations while the workload is active. For a stream job, all
+    /// limits on throughput, latency, outage and recovery judge its output records.
     pub(crate) throughput_at_least: Option<Rate>,
     /// Maximum fraction of operations that fail or get no response. Pending operations invoked in
     /// the last second of the run are excluded.

@@ -1,0 +1,121 @@
+//! Every system is judged by the work that it exists to do, and its starter shows that work.
+
+use rayon::prelude::*;
+use rehearsal::protocols::catalog::CATALOG;
+use rehearsal::scenarios::starter;
+use rehearsal::sim::catalog::Entry;
+use rehearsal::sim::record::{RunSummary, RunVerdict};
+
+use super::support::{load_text, run};
+
+/// The roles that do a protocol's work, beside its first.
+const WORKERS: [(&str, &str); 8] = [
+    ("controller", "brokers"),
+    ("dataflow", "outlets"),
+    ("kafka", "consumers"),
+    ("load-balancing", "balancers"),
+    ("message-queue", "consumers"),
+    ("pipeline", "consumers"),
+    ("pipeline", "workers"),
+    ("transfer", "receivers"),
+];
+
+fn run_starter(protocol: &str, set: &[&str]) -> RunSummary {
+    let text = starter(Entry::find(CATALOG, protocol).unwrap());
+    let loaded = load_text(&text, &Vec::from_iter(set.iter().map(ToString::to_string)));
+    run(&loaded.unwrap_or_else(|report| panic!("{protocol}: {report}"))).head
+}
+
+fn results(head: &RunSummary) -> Vec<Option<bool>> {
+    head.expectations.iter().map(|one| one.holds).collect()
+}
+
+#[test]
+#[ignore = "full tier"]
+fn removing_the_workers_for_good_fails_the_limits() {
+    let first = CATALOG.iter().map(|entry| (entry.name, (entry.roles)()[0].plural));
+    let mut wrong = Vec::new();
+    for (protocol, role) in first.chain(WORKERS) {
+        let fault = format!("fault=[{{ at = '5s', crash = '{role}' }}]");
+        let mut set =
+            vec![&*fault, "expect=[{ recovered_within = '8s' }, { unavailable_at_most = '8s' }]"];
+        // With one server, the broadcast does not end the run by a violation.
+        set.extend((protocol == "naive-broadcast").then_some("cluster.servers=1"));
+        let head = run_starter(protocol, &set);
+        if results(&head) != [Some(false); 2] {
+            wrong.push(format!("{protocol} without {role}: {:?}", head.expectations));
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+#[test]
+#[ignore = "full tier"]
+fn starters_pass_at_ten_times_their_duration() {
+    let failure = |entry: &Entry| {
+        let head = run_starter(entry.name, &["duration=200s"]);
+        ((head.verdict == RunVerdict::Pass) == (entry.name == "naive-broadcast"))
+            .then(|| format!("{}: {}: {:?}", entry.name, head.headline(), head.expectations))
+    };
+    let wrong: Vec<String> = CATALOG.par_iter().filter_map(failure).collect();
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+const LIGHT: &str = "dataflow.operators.lines.source.every=20ms";
+const LIMITS: &str = "expect=[{ recovered_within = '5s' }, { unavailable_at_most = '5s' }, \
+    { p99_at_most = '6s' }, { throughput_at_least = '150/s' }]";
+
+#[test]
+fn limits_judge_a_jobs_output_with_or_without_a_workload() {
+    for workload in ["seed=1", "workload.rate=5/s"] {
+        let recovered = run_starter("dataflow", &[LIGHT, LIMITS, workload]);
+        assert_eq!(results(&recovered), [Some(true); 4]);
+        let rate = recovered.work().unwrap().throughput_per_s;
+        assert!((195.0..=200.0).contains(&rate), "replayed records are no throughput: {rate}");
+        for cause in
+            ["fault=[{ at = '8s', crash = 'workers' }]", "dataflow.checkpointing.interval=0s"]
+        {
+            let dead = run_starter("dataflow", &[LIGHT, LIMITS, workload, cause]);
+            assert_eq!(results(&dead), [Some(false); 4], "{cause}");
+            assert_eq!(dead.work().unwrap().recovery.unwrap().total_ns(), None);
+        }
+    }
+}
+
+#[test]
+fn a_job_that_never_catches_up_has_not_recovered() {
+    let slow = run_starter(
+        "dataflow",
+        &[LIGHT, LIMITS, "dataflow.buffer=20", "dataflow.operators.counts.cost=9ms"],
+    );
+    assert_eq!(results(&slow)[..2], [Some(false), Some(true)], "{:?}", slow.expectations);
+}
+
+#[test]
+fn a_window_is_no_outage_and_hides_none() {
+    let windows = "dataflow.operators.counts={ from = ['words'], window.windows.tumbling = '2s' }";
+    let outage = |set| run_starter("dataflow", &[LIGHT, windows, set]).work().unwrap().outage_ns;
+    assert!(outage("fault=[]").unwrap() < 500_000_000);
+    // The window that ends at 6 s waits for the restart at 8.5 s.
+    assert!((2_000_000_000..2_700_000_000).contains(&outage("seed=1").unwrap()));
+}
+
+#[test]
+fn throughput_excludes_the_time_without_a_workload() {
+    let workload = "workload={ rate = '50/s', arrivals = 'constant', start = '10s', stop = '14s' }";
+    let limits = "expect=[{ throughput_at_least = '49/s' }, { throughput_at_least = '51/s' }]";
+    let head = run_starter("ping", &[workload, limits, "fault=[]"]);
+    assert_eq!(results(&head), [Some(true), Some(false)]);
+    assert!((head.work().unwrap().throughput_per_s - 50.0).abs() < 0.6);
+    assert!((head.throughput_per_s - 10.0).abs() < 0.1, "the released field covers the whole run");
+}
+
+#[test]
+fn the_longest_checkpoint_is_the_longest_bar() {
+    let loaded = super::support::load("streams/word-count-crash", &[LIGHT.to_owned()]).unwrap();
+    let record = (loaded.entry.run)(&loaded.plan, 1, &rehearsal::sim::plan::RunOptions::TRACED);
+    let aborted = record.stages.iter().find(|change| change.stage == "aborted").unwrap();
+    let start = record.stages.iter().find(|change| change.of == aborted.of).unwrap();
+    let longest = record.head.metrics["checkpoint_ms_max"].unsigned_abs();
+    assert_eq!(longest, (aborted.at_ns - start.at_ns) / 1_000_000);
+}
