@@ -31,9 +31,16 @@ pub fn is_unexercised(head: &RunSummary) -> bool {
         && !head.expectations.iter().any(|one| incomplete.contains(&one.measured.as_str()))
 }
 
-/// Whether a run did useful work: an operation succeeded, if any was called, and it did not end stalled.
+/// Whether a run ended in a stall that its faults explain, or had operations of which none succeeded.
+pub(crate) fn is_wasted(head: &RunSummary) -> bool {
+    head.legally_stuck.is_some() || (head.operations.called > 0 && head.operations.ok == 0)
+}
+
+/// Whether a run did useful work: operations succeeded under its faults, and none was stalled at the
+/// end.
 pub(crate) fn is_useful(head: &RunSummary) -> bool {
-    head.legally_stuck.is_none() && (head.operations.called == 0 || head.operations.ok > 0)
+    let is_stalled = head.stalled_since().is_some_and(|since| since.0 < head.virtual_ns);
+    !(is_wasted(head) || is_stalled || head.was_idle_under_faults())
 }
 
 /// The evidence and the warnings of a set of runs.

@@ -63,6 +63,7 @@ pub mod exhaustive;
 // The former name of `guided`, which is stable too.
 #[doc(hidden)]
 pub mod explore;
+mod overtime;
 mod page;
 mod planted;
 #[cfg(feature = "prop")]

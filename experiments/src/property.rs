@@ -1,5 +1,6 @@
 //! Property tests over scenarios and seeds, for `#[test]` functions.
 
+use std::borrow::Cow;
 use std::io::Write as _;
 
 use rehearsal_scenarios::shrink::{Budget, Runner, ShrinkError, Shrunk};
@@ -8,11 +9,12 @@ use rehearsal_sim::catalog::Entry;
 #[cfg(feature = "prop")]
 use rehearsal_sim::plan::FaultCheck;
 use rehearsal_sim::plan::{Plan, RunOptions};
-use rehearsal_sim::record::{Record, RunSummary, Violation, ViolationKind};
+use rehearsal_sim::record::{Record, RunSummary, RunVerdict, Violation, ViolationKind};
 
 use crate::case::{CaseOutcome, InconclusiveRuns, inconclusive_error, sets_bug_key};
 use crate::determinism::{self, REPEAT_INTERVAL};
 use crate::evidence::Totals;
+use crate::overtime::{Overtime, continue_stalled, violates_progress};
 use crate::planted::is_bug_search;
 pub(crate) use crate::reproduce::Source;
 use crate::text::{counted, escape_controls, plain};
@@ -102,6 +104,35 @@ pub fn shrink_loaded(
     rehearsal_scenarios::shrink::shrink(loaded, seed, catalog, budget, &mut Plain(loaded.entry))
 }
 
+/// A runner for the shrinker under which a temporary stall is no violation.
+struct Patient(Plain);
+
+impl Runner for Patient {
+    fn run(&mut self, plan: &Plan) -> Option<Record> {
+        let record = self.0.run(plan)?;
+        let later = || continue_stalled(&self.0.0, plan, &record.head);
+        match violates_progress(&record.head).then(later).flatten() {
+            Some(Overtime::Recovers(excused)) => self.0.run(&excused),
+            _ => Some(record),
+        }
+    }
+
+    fn trace(&mut self, plan: &Plan) -> Option<Record> {
+        self.0.trace(plan)
+    }
+}
+
+/// Shrinks the counterexample of a property test. A lasting stall does not shrink to a temporary one.
+pub(crate) fn shrink_failure(
+    loaded: &Loaded,
+    seed: u64,
+    catalog: &[Entry],
+    budget: Budget,
+) -> Result<Shrunk, ShrinkError> {
+    let mut runner = Patient(Plain(loaded.entry));
+    rehearsal_scenarios::shrink::shrink(loaded, seed, catalog, budget, &mut runner)
+}
+
 /// Whether a task of a harness spins. Such a run is slow although it has few events.
 pub(crate) fn is_spin(violation: &Violation) -> bool {
     violation.kind == ViolationKind::Panic && violation.property == "livelock"
@@ -132,7 +163,9 @@ pub(crate) fn budget_hint(small: &Shrunk, budget: Budget) -> String {
 fn smaller(loaded: &Loaded, head: &RunSummary, search: Search<'_>) -> String {
     let Some(catalog) = search else { return String::new() };
     let budget = budget(&head.violations[0]);
-    let Ok(small) = shrink_loaded(loaded, head.seed, catalog, budget) else { return String::new() };
+    let Ok(small) = shrink_failure(loaded, head.seed, catalog, budget) else {
+        return String::new();
+    };
     let hint = budget_hint(&small, budget);
     format!("\n{hint}the smallest scenario found with the same violation:\n\n{}", small.text)
 }
@@ -227,7 +260,7 @@ fn check_seeds(
     let point = loaded.point.as_ref().map(|point| point.number);
     for seed in seeds {
         count += 1;
-        let plan = match loaded.plan_for(seed) {
+        let mut plan = match loaded.plan_for(seed) {
             Ok(plan) => plan,
             Err(report) => {
                 let reason =
@@ -236,12 +269,19 @@ fn check_seeds(
             }
         };
         let run = |run_options: &RunOptions| (loaded.entry.run)(&plan, seed, run_options);
-        let record = match count % REPEAT_INTERVAL {
+        let mut record = match count % REPEAT_INTERVAL {
             0 => determinism::run_twice::<String>(&RunOptions::QUIET, |run_options| {
                 Ok(run(run_options))
             })?,
             _ => run(&RunOptions::QUIET),
         };
+        if record.head.verdict != RunVerdict::Pass
+            && let Some(Overtime::Recovers(excused)) =
+                continue_stalled(&loaded.entry, &plan, &record.head)
+        {
+            plan = Cow::Owned(*excused);
+            record = (loaded.entry.run)(&plan, seed, &RunOptions::QUIET);
+        }
         let head = &record.head;
         evidence.add(&Totals::of(head));
         faults_acted |= !head.only_missed_faults();

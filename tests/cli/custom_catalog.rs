@@ -52,9 +52,7 @@ fn a_sweep_continues_after_a_panic() {
     let (one, two) = (sweep("1"), sweep("2"));
     assert_eq!(one.stable_output(), two.stable_output());
     assert_eq!((one.err.as_str(), two.err.as_str()), ("", ""));
-    assert!(
-        one.out.contains("\n0 passed (0 stalled without a quorum), 25 failed, 0 inconclusive\n")
-    );
+    assert!(one.out.contains("\n0 passed, 25 failed, 0 inconclusive\n"));
     assert_eq!(one.out.matches("  reproduce: panics run fragile.toml --seed ").count(), 3);
 }
 

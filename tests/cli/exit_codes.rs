@@ -49,9 +49,7 @@ fn an_inconclusive_run_exits_with_3() {
     dir.run(&["run", "raft.toml"]).exits(0);
     let output = dir.run(&["sweep", "raft.toml", "--seeds", "0..3", "--check-budget", "1"]);
     let output = output.exits(3);
-    assert!(
-        output.out.contains("\n0 passed (0 stalled without a quorum), 0 failed, 3 inconclusive\n")
-    );
+    assert!(output.out.contains("\n0 passed, 0 failed, 3 inconclusive\n"));
     assert!(
         output.out.contains("--check-budget 1\n"),
         "the command must include the budget: {}",

@@ -83,8 +83,8 @@ impl Guided {
 pub struct Exploration {
     /// The number of schedules that ran, including the one that failed.
     pub runs: u64,
-    /// The runs that did useful work: an operation succeeded, if any was called, and the run did not
-    /// end stalled without a quorum.
+    /// The runs that did useful work: an operation succeeded under the faults, if any was called,
+    /// and the run did not end stalled.
     pub useful_runs: u64,
     /// The runs in which a check was undecided, usually because the history checker exceeded its
     /// budget. The search is inconclusive if they are more than a quarter of all runs.

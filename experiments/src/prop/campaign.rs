@@ -17,6 +17,7 @@ use super::search::{Generated, State};
 use super::{FirstRoleScenario, FirstRoleScenarios, model_check};
 use crate::case::{CaseOutcome, InconclusiveRuns};
 use crate::explore::engine::{Candidate, Search, Setup, random_schedule};
+use crate::overtime::may_recover;
 use crate::property::{Source, load_case};
 
 /// A case gets further runs until it has simulated this many events for each abstract state reached
@@ -205,13 +206,23 @@ impl Campaign<'_> {
         for (kind, _) in delivered {
             state.coverage.missed_messages.retain(|missed| missed != kind);
         }
-        let case = match CaseOutcome::of(entry, &trial.plan, head, true) {
-            // Rerun the scenario from its text, so that the counterexample is exactly the run that
-            // the saved file reproduces.
-            CaseOutcome::Violated(..) => {
-                state.check_text(trial.candidate.text());
-                return head.events;
-            }
+        let events = head.events;
+        let mut case = CaseOutcome::of(entry, &trial.plan, head, true);
+        let mut is_unserved = false;
+        // Rerun the scenario from its text, so that a counterexample is exactly the run that the
+        // saved file reproduces.
+        let record = if matches!(case, CaseOutcome::Violated(..)) || may_recover(&trial.plan, head)
+        {
+            let Some(run) = state.run_text(&mut trial.candidate.text()) else { return events };
+            is_unserved = run.continuation.is_some_and(|later| later.has_unserved_operations());
+            case = run.case;
+            run.record
+        } else {
+            observed.record
+        };
+        let head = &record.head;
+        let case = match case {
+            CaseOutcome::Undecided if is_unserved => CaseOutcome::Undecided,
             CaseOutcome::Undecided if trial.is_full_length => {
                 let name = format!("generated scenario {}", state.coverage.cases);
                 let reproduce = || Source::Text(&trial.candidate.text()).reproduce(head, None);
@@ -222,7 +233,7 @@ impl Campaign<'_> {
             CaseOutcome::Undecided => CaseOutcome::Passed,
             case => case,
         };
-        state.add((entry, &trial.plan, &observed.record), &case, &|| trial.candidate.text());
-        head.events
+        state.add((entry, &trial.plan, &record), &case, &|| trial.candidate.text());
+        events
     }
 }

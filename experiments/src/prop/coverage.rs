@@ -18,8 +18,8 @@ pub struct Coverage {
     pub cases: u32,
     /// The number of runs. [`Scenarios`](super::scenarios::Scenarios) makes several for each scenario.
     pub runs: u64,
-    /// The runs that did useful work: an operation succeeded, if any was called, and the run did not
-    /// end stalled without a quorum.
+    /// The runs that did useful work: an operation succeeded under the faults, if any was called,
+    /// and the run did not end stalled.
     pub useful_runs: u64,
     /// The roles, by key in `[cluster]`, of which no node had a crash, a pause or a disk stall.
     pub missed_roles: Vec<&'static str>,
@@ -34,6 +34,8 @@ pub struct Coverage {
     pub(super) missed_tables: Vec<usize>,
     protocol: &'static str,
     is_harness: bool,
+    /// Whether any run read data back after a restart, if any had data to lose.
+    is_read_back: Option<bool>,
     pub(super) evidence: Totals,
 }
 
@@ -63,12 +65,18 @@ impl Coverage {
         let faults: Vec<_> = self.missed_faults.iter().map(|kind| format!("{kind:?}")).collect();
         let tables: Vec<_> =
             self.missed_tables.iter().map(|index| format!("#{}", index + 1)).collect();
+        let unread = if self.is_read_back == Some(false) {
+            "nothing was read back after a restart"
+        } else {
+            ""
+        };
         let gaps = [
             ("roles without a node fault", self.missed_roles.join(", ")),
             ("fault kinds never injected", faults.join(", ")),
             ("faults in `tables` that never occurred", tables.join(", ")),
             ("message kinds never delivered", self.missed_messages.join(", ")),
             ("invariants never exercised", self.missed_invariants.join(", ")),
+            ("durability never examined", unread.to_owned()),
         ];
         gaps.into_iter().filter(|(_, names)| !names.is_empty())
     }
@@ -76,6 +84,7 @@ impl Coverage {
     /// Adds a run. Message kinds are read from its trace, if it has one.
     pub(super) fn add(&mut self, entry: &Entry, plan: &Plan, record: &Record) {
         self.runs += 1;
+        self.is_read_back = self.is_read_back.max(record.head.is_read_back());
         self.useful_runs += u64::from(is_useful(&record.head));
         self.evidence.add(&Totals::of(&record.head));
         let examined = &self.evidence.properties;

@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use proptest::strategy::BoxedStrategy;
 use proptest::test_runner::{Config, RngAlgorithm, TestCaseError, TestError, TestRng, TestRunner};
 use rehearsal_scenarios::control::{Control, is_same_failure};
+use rehearsal_scenarios::{Request, load_text};
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::Plan;
 use rehearsal_sim::record::{Record, Violation, ViolationKind};
@@ -163,18 +164,24 @@ impl State<'_> {
     }
 
     /// Loads and runs a scenario, and records the result.
-    pub(super) fn check_text(&mut self, text: String) {
+    pub(super) fn check_text(&mut self, mut text: String) {
+        if let Some(Run { entry, plan, record, case, .. }) = self.run_text(&mut text) {
+            self.add((&entry, &plan, &record), &case, &|| text.clone());
+        }
+    }
+
+    /// Loads and runs a scenario. Records a failure, and returns any other run.
+    pub(super) fn run_text(&mut self, text: &mut String) -> Option<Run> {
         let is_traced = !self.coverage.missed_messages.is_empty();
-        match Run::of(&text, self.catalog, is_traced) {
+        match Run::until_decided(text, self.catalog, is_traced) {
             Err(diagnostics) => self.invalid = Some(diagnostics),
             Ok(Run { case: CaseOutcome::Violated(violation, control), .. }) => {
-                let runs_left = self.shrink_runs;
+                let (text, runs_left) = (text.clone(), self.shrink_runs);
                 self.smallest = Some(Counterexample { violation, control, text, runs_left });
             }
-            Ok(Run { entry, plan, record, case }) => {
-                self.add((&entry, &plan, &record), &case, &|| text.clone());
-            }
+            Ok(run) => return Some(run),
         }
+        None
     }
 
     /// Records the coverage and outcome of a run that is not a counterexample.
@@ -230,9 +237,13 @@ impl Counterexample {
         let (property, is_repeatable) = (&self.violation.property, self.is_repeatable());
         let seed = property::load_case(&self.text, catalog).map_or(0, |(.., seed)| seed);
         let budget = property::budget(&self.violation);
-        let shrink = || crate::shrink(&self.text, seed, catalog, budget);
+        let shrink = || {
+            let loaded =
+                load_text(self.text.as_bytes(), &Request::of("the scenario"), catalog).ok()?;
+            property::shrink_failure(&loaded, seed, catalog, budget).ok()
+        };
         let (hint, text) = match is_repeatable.then(shrink) {
-            Some(Ok(small)) if small.violation.property == *property => {
+            Some(Some(small)) if small.violation.property == *property => {
                 (property::budget_hint(&small, budget), small.text)
             }
             _ => (String::new(), self.text),

@@ -165,7 +165,18 @@ pub fn obstacle<P: Protocol>(
         return Some(unfit.to_owned());
     }
     let centre = centre.filter(|centre| !connected(reach, *centre, node))?;
-    Some(format!("disconnected from {}", name(reach, centre)))
+    let role = reach.roles[node.index()];
+    let peers = || nodes(reach, role).filter(|id| *id != node && (reach.up)(*id));
+    let is_third_party = |id| !connected(reach, node, id) && !connected(reach, centre, id);
+    if reach.roles[centre.index()] != role || !peers().any(is_third_party) {
+        return Some(format!("disconnected from {}", name(reach, centre)));
+    }
+    // The nodes that the centre cannot reach are divided too, and must not read like a quorum.
+    Some(match peers().filter(|id| connected(reach, node, *id)).count() {
+        0 => format!("disconnected from every other {}", role.info().singular),
+        1 => format!("connected to only 1 other {}", role.info().singular),
+        count => format!("connected to only {count} other {}", role.info().plural),
+    })
 }
 
 /// Returns the message that fewer than `needed` of `members` are available. `obstacle` gives the

@@ -31,6 +31,10 @@ pub struct Settings {
     /// Operations at fixed times, in addition to those that the plan's workload generates. A plan
     /// without a workload makes no requests.
     pub requests: Vec<TimedRequest>,
+    /// Whether a longer run has shown that a stall at the end of this one is temporary. Not a stable
+    /// API.
+    #[doc(hidden)]
+    pub recovers_later: bool,
 }
 
 /// One operation at a fixed time.

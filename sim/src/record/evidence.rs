@@ -13,6 +13,7 @@ use serde::Serialize;
 
 use super::{Measured, RunSummary, RunVerdict};
 use crate::invariant::Evidence;
+use crate::time::{SimTime, Span};
 
 const PREFIX: &str = "evidence.";
 /// The text after the property's name in the warning about an expected violation. Stored sweeps
@@ -149,6 +150,24 @@ impl EvidenceWriter<'_> {
         self.put("missed_faults|", "", "", count);
     }
 
+    /// Stores the start of a stall at the end of the run, and the age of the oldest pending operation.
+    pub(crate) fn liveness(&mut self, stalled_since: Option<SimTime>, pending: Option<Span>) {
+        stalled_since.iter().for_each(|since| self.put("stalled_since|", "", "", since.0));
+        pending.iter().for_each(|age| self.put("pending|", "", "", age.0));
+    }
+
+    pub(crate) fn unserved(&mut self) {
+        self.put("unserved|", "", "", 0);
+    }
+
+    /// Stores whether the operations put the faults to the test.
+    pub(crate) fn exposure(&mut self, was_idle: bool, is_read_back: Option<bool>) {
+        if was_idle {
+            self.put("idle_under_faults|", "", "", 0);
+        }
+        is_read_back.iter().for_each(|is| self.put("read_back|", "", "", u64::from(*is)));
+    }
+
     pub(crate) fn key_figure(&mut self, index: u64, metric: &str, label: &str) {
         self.put("figure|", metric, label, index);
     }
@@ -234,6 +253,44 @@ impl RunSummary {
         let undecided = self.expectations.iter().filter(|one| one.holds.is_none()).count() as u64;
         self.verdict == RunVerdict::Inconclusive
             && self.stored("missed_faults|").any(|(.., count)| count == undecided)
+    }
+
+    /// The start of the oldest stall, total or partial, at the end of the run. Not a stable API.
+    #[doc(hidden)]
+    pub fn stalled_since(&self) -> Option<SimTime> {
+        self.stored("stalled_since|").next().map(|(.., since)| SimTime(since))
+    }
+
+    /// Whether a client, kind of operation or key never succeeded, although no fault explains that.
+    /// Not a stable API.
+    #[doc(hidden)]
+    pub fn has_unserved_operations(&self) -> bool {
+        self.stored("unserved|").next().is_some()
+    }
+
+    /// How long the oldest pending operation had waited at the end of the run. Not a stable API.
+    #[doc(hidden)]
+    pub fn longest_pending(&self) -> Option<Span> {
+        self.stored("pending|").next().map(|(.., age)| Span(age))
+    }
+
+    /// The same wait, if it is long enough to make the latency of the successful operations
+    /// misleading. Not a stable API.
+    #[doc(hidden)]
+    pub fn pending_beyond_max_latency(&self) -> Option<Span> {
+        self.longest_pending().filter(|age| age.0 / 2 > self.latency_ns.max)
+    }
+
+    /// Whether no successful operation overlapped the period of faults. Not a stable API.
+    #[doc(hidden)]
+    pub fn was_idle_under_faults(&self) -> bool {
+        self.stored("idle_under_faults|").next().is_some()
+    }
+
+    /// Whether data was read back after the last restart, if there was data to lose. Not a stable API.
+    #[doc(hidden)]
+    pub fn is_read_back(&self) -> Option<bool> {
+        self.stored("read_back|").next().map(|(.., count)| count > 0)
     }
 
     /// The arguments of [`Assessment::harness`](crate::assessment::Assessment::harness), if any.

@@ -122,6 +122,8 @@ mod tests {
             called: SimTime(called),
             ended: SimTime(ended),
             client: NodeId(0),
+            kind: 0,
+            key: 0,
             status,
         };
         let rows: Vec<Row> = operations.iter().map(row).collect();

@@ -27,6 +27,7 @@ impl<P: State> Simulation<'_, P> {
         let number = self.env.compiled.clients[client.index()];
         let operation = self.host.begin_call(call, number, now, next_operation);
         let kind = P::operation_kind(&operation);
+        self.env.operation_log.classify_latest(kind, next_operation.key);
         self.env.digest(Tag::Call, u64::from(client.0), call.0, kind as u64);
         self.env.digest.word(next_operation.key);
         self.env.digest.word(next_operation.draw);

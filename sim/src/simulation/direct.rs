@@ -337,6 +337,10 @@ impl<P: Protocol> Checker for Direct<'_, P> {
         })
     }
 
+    fn is_read_back(&self, restart: SimTime) -> Option<bool> {
+        super::exposure::is_read_back::<P::Service>(self.client_history.history()?, restart)
+    }
+
     fn export_history(&self) -> Option<ExportedHistory> {
         self.client_history.history().map(ExportedHistory::of::<P::Service>)
     }

@@ -397,11 +397,17 @@ impl Environment {
     ) {
         let detail = Detail::Violation { property: property.to_owned() };
         self.trace(RowKind::Violation, nodes.first().copied(), detail, &message);
+        let mut distinct = Vec::new();
+        for node in nodes {
+            if !distinct.contains(node) {
+                distinct.push(*node);
+            }
+        }
         self.violations.push(Violation {
             property: property.to_owned(),
             kind,
             at_ns: self.now.0,
-            nodes: self.names(nodes),
+            nodes: self.names(&distinct),
             message,
             citation: citation.to_owned(),
             explanation: None,

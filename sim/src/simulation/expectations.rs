@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::engine::Engine;
 use super::metrics::NO_LEADER;
 use super::operation_log::{ALL_TIME, Status, nearest_rank_index};
-use super::progress::{Progress, UNANSWERED};
+use super::progress::{Progress, Stall, UNANSWERED};
 use super::verdict::LINEARIZABLE;
 use super::work::MeasuredOutput;
 use crate::assessment::{Assessment, JobStatus};
@@ -32,6 +32,9 @@ type Window = (SimTime, SimTime);
 pub(super) struct Results {
     pub(super) history: Option<Verdict>,
     pub(super) progress: Progress,
+    pub(super) stall: Option<Stall>,
+    /// Whether data was read back after the last restart, if there was data to lose.
+    pub(super) is_read_back: Option<bool>,
     pub(super) violations: Vec<Violation>,
     pub(super) invariants: Vec<(&'static str, Evidence)>,
     pub(super) assessment: Assessment,
@@ -213,7 +216,9 @@ impl<'a> dyn Engine<'a> + '_ {
             (_, Some(status @ JobStatus::Unfinished)) => {
                 Finding::unexamined(status.describe(), "jobs")
             }
-            (Progress::TooEarly(why), _) => Finding::undecided(why, called),
+            (Progress::TooEarly(why) | Progress::Unserved(why), _) => {
+                Finding::undecided(why, called)
+            }
             (_, Some(status)) => Finding::new(status.describe(), true, job),
             _ if counts.called > 0 && counts.ok == 0 => Finding::unexamined(NO_SUCCESS, "replies"),
             _ => match results.assessment.why_unchecked("progress") {
@@ -437,6 +442,16 @@ impl<'a> dyn Engine<'a> + '_ {
         };
         let holds = recovery.is_some_and(|span| span <= most);
         let is_over = env.operation_log.is_over(aftermath);
+        if let Some(late) = self.latest_recovery(most).filter(|_| holds) {
+            let (span, group) = (late.until.since(after.0), self.describe_group(late.group));
+            let time = format_against(span, most);
+            if late.is_ongoing {
+                let measured = format!("at least {time}: {group} did not succeed again");
+                return Finding { measured, holds: (span > most).then_some(false), evidence };
+            } else if span > most || (is_over && Some(span) > recovery) {
+                return Finding::new(&format!("{time}, for {group}"), span <= most, evidence);
+            }
+        }
         if !is_over && recovery.is_some() {
             measured = format!("at least {measured}, as failures lasted until the end");
         }

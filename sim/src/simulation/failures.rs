@@ -1,6 +1,6 @@
 //! Analyses failed and timed-out operations, for latency bounds, recovery times and warnings.
 
-use super::operation_log::{OperationLog, Row, Status};
+use super::operation_log::{ALL_TIME, OperationLog, Row, Status};
 use super::progress::UNANSWERED;
 use crate::record::Warning;
 use crate::time::{SimTime, Span};
@@ -102,17 +102,35 @@ impl OperationLog {
         let (first, last) = (&self.rows[..tenth], &self.rows[self.rows.len() - 2 * tenth..]);
         let is_calm = calm_since.zip(last.first()).is_some_and(|(since, row)| since <= row.called);
         let at_the_end = lost_per_mille(last, end);
-        let text = if lost < NOTABLE {
+        let is_collapse =
+            is_calm && at_the_end >= 250 && at_the_end > 4 * lost_per_mille(first, end);
+        if lost < NOTABLE || !(is_collapse || lost * 10 > counts.called) {
             return None;
-        } else if is_calm && at_the_end >= 250 && at_the_end > 4 * lost_per_mille(first, end) {
-            "collapse without an active fault; operations that failed or timed out"
-        } else if lost * 2 > counts.called {
-            "most operations failed or timed out"
-        } else if lost * 10 > counts.called {
-            "over 10% of the operations failed or timed out"
+        }
+        let failed = counts.failed + self.abandoned();
+        let pending = counts.unknown - self.abandoned();
+        let (text, count) = if failed * 2 < lost && calm_since.is_some() && self.is_backlogged(end)
+        {
+            ("overloaded; operations still queued at the end", pending)
+        } else if failed * 2 < lost {
+            ("operations still pending at the end", pending)
+        } else if is_collapse {
+            ("collapse without an active fault; operations that failed or timed out", failed)
+        } else if failed * 2 > counts.called {
+            ("most operations failed or timed out", failed)
+        } else if failed * 10 > counts.called {
+            ("over 10% of the operations failed or timed out", failed)
         } else {
-            return None;
+            ("over 10% of the operations failed, timed out or are still pending", lost)
         };
-        Some(Warning { text: text.to_owned(), count: Some(lost) })
+        Some(Warning { text: text.to_owned(), count: Some(count) })
+    }
+
+    /// Whether operations still succeed at the end, but take much longer than the fastest did.
+    fn is_backlogged(&self, end: SimTime) -> bool {
+        let fastest = self.successes(ALL_TIME).map(Row::latency).min().unwrap_or_default();
+        let slow = UNANSWERED.max(Span(fastest.0.saturating_mul(2)));
+        let recently = (SimTime(end.0.saturating_sub(slow.0)), ALL_TIME.1);
+        self.successes(recently).any(|row| row.latency() >= slow)
     }
 }

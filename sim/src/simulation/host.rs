@@ -147,6 +147,8 @@ pub(crate) trait Checker {
     fn stamp(&self, now: SimTime, intervals: &mut Intervals);
     /// Whether all successful operations are writes whose replies reveal no state.
     fn has_only_blind_writes(&self) -> bool;
+    /// See [`is_read_back`](super::exposure::is_read_back).
+    fn is_read_back(&self, restart: SimTime) -> Option<bool>;
     /// The history for export, if it was kept.
     fn export_history(&self) -> Option<ExportedHistory>;
 }

@@ -24,11 +24,20 @@ pub(crate) struct Row {
     pub(crate) ended: SimTime,
     pub(crate) client: NodeId,
     pub(crate) status: Status,
+    /// An index into the service's kinds of operation.
+    pub(crate) kind: u16,
+    /// The key that the workload chose.
+    pub(crate) key: u64,
 }
 
 impl Row {
     pub(crate) fn latency(&self) -> Span {
         self.ended.since(self.called)
+    }
+
+    /// Whether the operation failed or timed out.
+    pub(super) fn has_failed(&self) -> bool {
+        matches!(self.status, Status::Failed | Status::Unknown)
     }
 
     pub(super) fn is_called_in(&self, (from, to): (SimTime, SimTime)) -> bool {
@@ -58,9 +67,28 @@ impl OperationLog {
     pub(crate) fn call(&mut self, now: SimTime, client: NodeId, user: Option<u32>) -> CallId {
         self.littles_law.enter(now);
         self.outages.record(now, Change::Called);
-        self.rows.push(Row { called: now, ended: now, client, status: Status::Open });
+        self.rows.push(Row {
+            called: now,
+            ended: now,
+            client,
+            status: Status::Open,
+            kind: 0,
+            key: 0,
+        });
         self.users.extend(user);
         CallId(self.rows.len() as u64 - 1)
+    }
+
+    /// Sets the kind and the key of the latest call.
+    #[inline]
+    pub(super) fn classify_latest(&mut self, kind: usize, key: u64) {
+        if let Some(row) = self.rows.last_mut() {
+            (row.kind, row.key) = (u16::try_from(kind).unwrap_or(u16::MAX), key);
+        }
+    }
+
+    pub(super) fn called_since(&self, at: SimTime) -> &[Row] {
+        &self.rows[self.rows.partition_point(|row| row.called < at)..]
     }
 
     /// The node on which an operation was called.

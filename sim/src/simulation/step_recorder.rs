@@ -7,6 +7,7 @@ use std::rc::Rc;
 use super::environment::Environment;
 use super::host::State;
 use super::operation_log::Status;
+use super::partial_outage::awaits_recovery;
 use super::run::run_engine;
 use super::{Build, Digest, Simulation, StepCause, bit};
 use crate::effects::Effect;
@@ -18,6 +19,8 @@ use crate::time::{SimTime, Span};
 
 /// The interval between two checks for an early end.
 const END_CHECK: Span = Span::millis(20);
+/// The same interval while only some clients, kinds or keys have recovered.
+const PARTIAL_CHECK: Span = Span::millis(250);
 /// The approximate number of bytes of a disk record's `Debug` text to hash. Snapshots can be large.
 const RECORD_BYTES: usize = 256;
 
@@ -67,7 +70,11 @@ impl Recorder {
         }
         let recent = env.operation_log.rows.iter().rev();
         let recent = recent.take_while(|row| row.called >= since.max(self.draining_at));
-        recent.filter(|row| row.status == Status::Ok).count() >= end.successes
+        if recent.filter(|row| row.status == Status::Ok).count() < end.successes {
+            return false;
+        }
+        self.next_end_check = now.after(PARTIAL_CHECK);
+        !awaits_recovery(&env.operation_log.rows, since)
     }
 
     /// Returns a step without effects, or `None` outside the window.

@@ -14,6 +14,9 @@ use crate::time::Span;
 /// The property that the linearizability checker decides.
 pub(crate) const LINEARIZABLE: &str = "linearizable";
 
+const NOT_READ_BACK: &str =
+    "nothing was read back after the last restart, so durability is untested";
+
 /// A process that exits this often is in a restart loop.
 const RESTART_LOOP: u32 = 3;
 
@@ -32,6 +35,7 @@ impl<'a> dyn Engine<'a> + '_ {
         self.store_evidence(&mut results, &findings);
         self.store_work(&mut results);
         let output_period = results.output.take().filter(|one| one.is_main).map(|one| one.period);
+        let untested = untested(&results);
         let Results { mut violations, progress, mut assessment, .. } = results;
         let mut measured = Vec::new();
         let mut add = |expect: &str, found: &str, holds| {
@@ -59,6 +63,9 @@ impl<'a> dyn Engine<'a> + '_ {
             && self.never_served()
         {
             add("an operation succeeds", why, None);
+        }
+        if let Some((expect, why)) = untested {
+            add(expect, &why, None);
         }
         self.add_failed_expectations(&measured, &mut violations);
         if !expectations.is_empty() && violations.is_empty() {
@@ -89,7 +96,8 @@ impl<'a> dyn Engine<'a> + '_ {
 
     /// Checks the properties that are decided at the end of a run.
     fn results(&mut self, options: &RunOptions) -> Results {
-        let progress = self.progress();
+        let stall = self.stall();
+        let progress = stall.as_ref().map_or(Progress::Fine, |stall| stall.progress.clone());
         let budget = Budget { configurations: options.check_budget };
         let is_read = super::setup::reads_history(self.plan());
         let history = is_read.then(|| self.checker().linearizable(None, budget)).flatten();
@@ -134,14 +142,18 @@ impl<'a> dyn Engine<'a> + '_ {
             }
         }
         let output = self.measure_output(&mut assessment);
-        Results { history, progress, violations, invariants, assessment, output }
+        let checks_replies = assessment.weaker.iter().all(|(name, _)| *name != LINEARIZABLE);
+        let is_checked = history.is_some() && checks_replies && !self.is_cut_short();
+        let restart = is_checked.then(|| self.last_restart()).flatten();
+        let is_read_back = restart.and_then(|at| self.checker().is_read_back(at));
+        Results { history, progress, stall, is_read_back, violations, invariants, assessment, output }
     }
 
     /// Adds warnings about failures, restart loops, simulation limits and faults that had no
     /// effect.
     fn add_warnings(&self, results: &mut Results, ineffective: &[Ineffective]) {
         let (env, run) = (self.env(), &mut results.assessment);
-        let is_calm = env.bands.iter().all(|band| band.to_ns.is_some());
+        let is_calm = !self.has_lasting_fault();
         let recovery =
             if env.fault_log.is_empty() { Span::ZERO } else { RECOVERY.max(self.longest_wait()) };
         let calm_since = is_calm.then(|| env.last_fault_end.after(recovery));
@@ -176,13 +188,18 @@ impl<'a> dyn Engine<'a> + '_ {
         let run = &mut results.assessment;
         if !self.is_cut_short() {
             if operations.ok > 0 && matches!(results.progress, Progress::TooEarly(_)) {
-                run.warn("operations were not succeeding at the end");
+                run.warn(match results.stall.as_ref().is_some_and(|stall| stall.is_partial) {
+                    true => "some clients, kinds of operation or keys were not served at the end",
+                    false => "operations were not succeeding at the end",
+                });
             }
             if operations.ok > 1
                 && results.history.is_some()
                 && self.checker().has_only_blind_writes()
             {
                 run.warn("no read succeeded, so linearizability is barely tested");
+            } else if results.is_read_back == Some(false) && results.stall.is_none() {
+                run.warn(NOT_READ_BACK);
             }
             if operations.called == 0 && self.env().workload.is_some() {
                 run.warn("the workload issued no operation");
@@ -205,6 +222,15 @@ impl<'a> dyn Engine<'a> + '_ {
         for (index, (metric, label)) in (0..).zip(figures) {
             writer.key_figure(index, metric, label);
         }
+        let oldest = self.env().operation_log.open().next();
+        writer.liveness(
+            results.stall.as_ref().map(|stall| stall.since),
+            oldest.map(|row| self.now().since(row.called)),
+        );
+        if matches!(results.progress, Progress::Unserved(_)) {
+            writer.unserved();
+        }
+        writer.exposure(self.was_idle_under_faults(), results.is_read_back);
         writer.property("progress", &progress.evidence);
         if progress.holds != Some(true) {
             writer.undecided("progress");
@@ -252,6 +278,17 @@ impl<'a> dyn Engine<'a> + '_ {
                 explanation: None,
             });
         }
+    }
+}
+
+/// The check that a partial outage leaves undecided although it violates nothing, and the reason.
+fn untested(results: &Results) -> Option<(&'static str, String)> {
+    match &results.stall.as_ref().filter(|stall| stall.is_partial)?.progress {
+        Progress::Unserved(why) => Some(("every client, kind and key is served", why.clone())),
+        Progress::TooEarly(why) if results.is_read_back == Some(false) => {
+            Some(("data is read back after the last restart", why.clone()))
+        }
+        _ => None,
     }
 }
 

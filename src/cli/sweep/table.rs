@@ -90,11 +90,14 @@ pub(super) fn head(out: &mut String, summary: &Summary, overrides: &str) -> fmt:
     if let Some([from, to]) = facts.asked {
         writeln!(out, "{DIM}stopped at the first failure; requested {from}..{to}{PLAIN}")?;
     }
+    let stalled = match summary.legally_stuck {
+        0 => String::new(),
+        runs => format!(" ({} stalled with a known cause)", print::grouped(runs)),
+    };
     writeln!(
         out,
-        "{} passed ({} stalled without a quorum), {} failed, {} inconclusive",
+        "{} passed{stalled}, {} failed, {} inconclusive",
         print::grouped(summary.passed),
-        print::grouped(summary.legally_stuck),
         print::grouped(summary.failed),
         print::grouped(summary.inconclusive)
     )?;

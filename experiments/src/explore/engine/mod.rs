@@ -16,7 +16,7 @@ use rehearsal_sim::plan::Plan;
 use self::corpus::Corpus;
 pub(crate) use self::mutate::random_schedule;
 pub(crate) use self::run::{Observed, Trial};
-use crate::evidence::is_useful;
+use crate::evidence::{is_useful, is_wasted};
 
 /// One run in this many runs for the scenario's full duration. The others may end once the protocol
 /// has recovered from the faults.
@@ -62,7 +62,8 @@ impl Candidate {
 pub(crate) struct Counts {
     pub(crate) runs: u64,
     /// Runs that ended stalled without a quorum, or in which no operation succeeded.
-    pub(crate) wasted: u64,
+    wasted: u64,
+    pub(crate) useful: u64,
     /// Runs that failed when they were ended early, but not when they were repeated at full length.
     false_alarms: u64,
 }
@@ -139,7 +140,8 @@ impl Search {
     pub(crate) fn add(&mut self, trial: &Trial, observed: &Observed) {
         let head = &observed.record.head;
         self.counts.runs += 1;
-        self.counts.wasted += u64::from(!is_useful(head));
+        self.counts.wasted += u64::from(is_wasted(head));
+        self.counts.useful += u64::from(is_useful(head));
         self.counts.false_alarms += u64::from(observed.was_false_alarm);
         if head.violations.is_empty() && head.legally_stuck.is_none() {
             self.corpus.add(&trial.candidate, head.events, &observed.summary, &mut self.rng);

@@ -74,7 +74,7 @@ pub(super) fn search(
         )?;
     }
     result.states = search.states() as u64;
-    result.useful_runs = search.counts.runs - search.counts.wasted;
+    result.useful_runs = search.counts.useful;
     Ok(result)
 }
 

@@ -35,6 +35,10 @@ impl Breaker {
         self.state == State::Closed
     }
 
+    pub(super) fn is_open(&self) -> bool {
+        matches!(self.state, State::Open { .. })
+    }
+
     pub(super) fn allows(&mut self, config: &CircuitBreaker, now: LocalTime) -> bool {
         if matches!(self.state, State::Open { until } if until < now) {
             let permits = config.permitted_number_of_calls_in_half_open_state;

@@ -248,8 +248,7 @@ impl Protocol for Services {
     }
 
     /// Explains why operations cannot complete. Any replica that is
-    /// down can block the keys routed to it. A circuit breaker that a configured `error_rate` has
-    /// opened also explains a stall.
+    /// down can block the keys routed to it. An open circuit breaker also explains a stall.
     fn missing_quorum(reach: &Reachability<'_, Services>) -> Option<String> {
         let graph = &reach.config.graph;
         let down = graph.names.iter().enumerate().find_map(|(service, name)| {
@@ -258,21 +257,27 @@ impl Protocol for Services {
             (down > 0).then(|| format!("{name} has {down} of {replicas} replicas down"))
         });
         let is_unmanaged = graph.has_controller() && !(reach.up)(graph.controller());
-        down.or_else(|| is_unmanaged.then(|| "the control plane is down".to_owned())).or_else(
-            || {
-                let nodes =
-                    (0..reach.roles.len() as u32).filter_map(|node| (reach.state)(NodeId(node)));
-                let mut blocked =
-                    nodes.filter_map(Services::caller).flat_map(Caller::blocked_services);
-                let fails = |handler: &Handler| handler.error_rate != Probability::NEVER;
-                let service =
-                    blocked.find(|service| graph.handlers[*service].all.iter().any(fails))?;
-                Some(format!(
-                    "the `error_rate` of {} has opened a circuit breaker",
-                    graph.names[service]
-                ))
-            },
-        )
+        let callers = || {
+            let nodes =
+                (0..reach.roles.len() as u32).filter_map(|node| (reach.state)(NodeId(node)));
+            nodes.filter_map(Services::caller)
+        };
+        let failing = || {
+            let fails = |handler: &Handler| handler.error_rate != Probability::NEVER;
+            let mut blocked = callers().flat_map(Caller::blocked_services);
+            let service = blocked.find(|service| graph.handlers[*service].all.iter().any(fails))?;
+            Some(format!(
+                "the `error_rate` of {} has opened a circuit breaker",
+                graph.names[service]
+            ))
+        };
+        let rejected = || {
+            let service = callers().find_map(Caller::rejected_service)?;
+            Some(format!("a circuit breaker for {} is open", graph.names[service]))
+        };
+        down.or_else(|| is_unmanaged.then(|| "the control plane is down".to_owned()))
+            .or_else(failing)
+            .or_else(rejected)
     }
 
     fn assess(config: &Config, run: &mut Assessment) {

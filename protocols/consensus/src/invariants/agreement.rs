@@ -7,6 +7,7 @@
 use std::hash::Hasher;
 
 use rehearsal_protocols_common::events::consensus::{Event, value_name};
+use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::invariant::{
     Cluster, EventRef, Evidence, Invariant, InvariantViolation, Monitor, ObservedEvent, Shared,
     hashed,
@@ -50,6 +51,11 @@ impl Monitor<Event> for Agreement {
 
     fn examined(&self) -> Option<Evidence> {
         Some(Evidence::new(self.examined, "decisions"))
+    }
+
+    fn finish(&mut self, run: &mut Assessment) -> Result<(), InvariantViolation> {
+        run.set_metric("values_decided", self.learned.count() as u64);
+        Ok(())
     }
 
     fn hash_state(&self, hasher: &mut dyn Hasher) -> bool {

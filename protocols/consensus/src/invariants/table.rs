@@ -27,6 +27,10 @@ impl<V: Hash> Hash for Table<V> {
 }
 
 impl<V> Table<V> {
+    pub(crate) fn count(&self) -> usize {
+        self.count
+    }
+
     /// Returns each key with `project` applied to its value, sorted by key.
     pub(crate) fn sorted<'a, T>(&'a self, project: impl Fn(&'a V) -> T) -> Vec<(u64, T)> {
         let mut sorted: Vec<(u64, T)> = Vec::new();

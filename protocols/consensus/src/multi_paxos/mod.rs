@@ -198,6 +198,7 @@ impl<M: Machine> Protocol for MultiPaxos<M> {
         "refusals",
         "repairs",
         "retries",
+        "values_decided",
         "snapshots_sent",
         "snapshots_taken",
     ];

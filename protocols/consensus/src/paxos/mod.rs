@@ -317,9 +317,14 @@ impl Protocol for Paxos {
     const NAME: &'static str = "paxos";
     const SUMMARY: &'static str = "proposers and acceptors agree on one value for each key";
     const INVARIANTS: &'static [Invariant<Event>] = &PAXOS;
-    const METRICS: &'static [&'static str] = &["ballots", "decisions", "outbid", "timeouts"];
-    const KEY_FIGURES: &'static [(&'static str, &'static str)] =
-        &[("decisions", "decisions"), ("ballots", "ballots"), ("outbid", "ballots preempted")];
+    const METRICS: &'static [&'static str] =
+        &["ballots", "decisions", "outbid", "timeouts", "values_decided"];
+    const KEY_FIGURES: &'static [(&'static str, &'static str)] = &[
+        ("values_decided", "values decided"),
+        ("ballots", "ballots"),
+        ("decisions", "successful ballots"),
+        ("outbid", "ballots preempted"),
+    ];
     const PROBES: &'static [Probe] = &[
         Probe {
             name: "value_adopted",

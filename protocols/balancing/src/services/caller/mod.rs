@@ -500,6 +500,11 @@ impl Caller {
         self.upstreams.iter().filter(|one| !one.breaker.is_closed()).map(|one| one.service)
     }
 
+    /// A service whose circuit breaker is open, and so rejects all calls.
+    pub(super) fn rejected_service(&self) -> Option<usize> {
+        self.upstreams.iter().find(|one| one.breaker.is_open()).map(|one| one.service)
+    }
+
     pub(super) fn view(&self, view: &mut View) {
         if !self.upstreams.is_empty() {
             view.field("attempts in flight", self.attempts.count());

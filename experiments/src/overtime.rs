@@ -1,0 +1,69 @@
+//! Lets a stalled run of a property test continue, to distinguish a slow recovery from none.
+//!
+//! Runs are deterministic, so a run with a longer duration continues the original one.
+
+use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::plan::{Expect, Expectation, Plan, RunOptions};
+use rehearsal_sim::record::{RunSummary, ViolationKind};
+use rehearsal_sim::time::{SimTime, Span};
+
+/// How much longer a stalled run gets in each attempt. The last outlasts a wait of one minute.
+const EXTENSIONS: [Span; 2] = [Span::secs(10), Span::secs(70)];
+
+/// What happens to a stall after the end of its run.
+pub(crate) enum Overtime {
+    /// It ends. This is the original plan, in which the stall no longer counts.
+    Recovers(Box<Plan>),
+    /// It persists in this longer run.
+    #[cfg_attr(not(feature = "prop"), allow(dead_code, reason = "only generated tests read it"))]
+    Persists(Box<RunSummary>),
+}
+
+pub(crate) fn violates_progress(head: &RunSummary) -> bool {
+    head.violations.iter().any(|violation| violation.property == "progress")
+}
+
+fn is_stalled_at(end: SimTime, head: &RunSummary) -> bool {
+    head.stalled_since().is_some_and(|since| since < end)
+}
+
+/// Whether a run reached its end in an unexplained stall, on which its verdict depends.
+pub(crate) fn may_recover(plan: &Plan, head: &RunSummary) -> bool {
+    is_stalled_at(SimTime(plan.duration.0), head)
+        && head.virtual_ns >= plan.duration.0
+        && head.legally_stuck.is_none()
+        && head.violations.iter().all(|violation| violation.kind == ViolationKind::Liveness)
+        && !plan.expectations.iter().any(|one| matches!(one.expect, Expect::Violates(_)))
+}
+
+/// Continues a run that [may recover](may_recover).
+pub(crate) fn continue_stalled(entry: &Entry, plan: &Plan, head: &RunSummary) -> Option<Overtime> {
+    if !may_recover(plan, head) {
+        return None;
+    }
+    let end = SimTime(plan.duration.0);
+    let mut longer = plan.clone();
+    // A further fault, such as a restart, could end the stall.
+    longer.heal = Some(plan.heal.map_or(end, |heal| heal.min(end)));
+    let text = "progress = true".to_owned();
+    longer.expectations = vec![Expectation { text, expect: Expect::Progress, during: None }];
+    // Without a pending operation, only new ones can show a recovery.
+    if let (Some(workload), None) = (&mut longer.workload, head.longest_pending()) {
+        workload.stop = None;
+    }
+    let mut last = None;
+    for extension in EXTENSIONS {
+        longer.duration = Span(end.after(extension).0);
+        let later = (entry.run)(&longer, head.seed, &RunOptions::QUIET).head;
+        if later.virtual_ns < longer.duration.0 && !later.violations.is_empty() {
+            break;
+        }
+        if !is_stalled_at(end, &later) {
+            let mut plan = plan.clone();
+            plan.settings_mut().recovers_later = true;
+            return Some(Overtime::Recovers(plan.into()));
+        }
+        last = Some(Overtime::Persists(later.into()));
+    }
+    last
+}
