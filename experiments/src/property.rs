@@ -129,7 +129,17 @@ pub(crate) fn shrink_failure(
     catalog: &[Entry],
     budget: Budget,
 ) -> Result<Shrunk, ShrinkError> {
+    // Continuing every candidate is slow, so first check only the result.
+    let small = shrink_loaded(loaded, seed, catalog, budget)?;
     let mut runner = Patient(Plain(loaded.entry));
+    let mut is_lasting = || {
+        let result = load_text(small.text.as_bytes(), &Request::of(IN_MEMORY), catalog).ok();
+        let record = result.and_then(|result| runner.run(&result.plan));
+        record.is_some_and(|record| violates_progress(&record.head))
+    };
+    if small.violation.property != "progress" || is_lasting() {
+        return Ok(small);
+    }
     rehearsal_scenarios::shrink::shrink(loaded, seed, catalog, budget, &mut runner)
 }
 

@@ -6,6 +6,7 @@ mod expectations;
 mod figures;
 mod generic;
 mod settings;
+mod stalls;
 mod support;
 mod witness;
 mod work;

@@ -215,7 +215,9 @@ impl Counterexample {
     /// planted bug, its control run (without the bug) must show at least as clearly that the bug is
     /// the cause.
     fn shrink_to(&mut self, case: &dyn Generated, catalog: &[Entry]) -> bool {
-        if self.runs_left == 0 || !self.is_repeatable() || property::is_spin(&self.violation) {
+        // The scenario shrinker needs fewer of these long runs.
+        let is_slow = property::is_spin(&self.violation) || self.violation.property == "progress";
+        if self.runs_left == 0 || !self.is_repeatable() || is_slow {
             return false;
         }
         self.runs_left -= 1;

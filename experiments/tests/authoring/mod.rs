@@ -5,6 +5,8 @@ mod citations;
 #[cfg(feature = "prop")]
 mod generators;
 mod helpers;
+#[cfg(feature = "prop")]
+mod outages;
 mod poll;
 mod replay;
 mod scripts;

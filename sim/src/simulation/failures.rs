@@ -118,6 +118,8 @@ impl OperationLog {
             ("collapse without an active fault; operations that failed or timed out", failed)
         } else if failed * 2 > counts.called {
             ("most operations failed or timed out", failed)
+        } else if lost * 2 > counts.called {
+            ("most operations failed, timed out or are still pending", lost)
         } else if failed * 10 > counts.called {
             ("over 10% of the operations failed or timed out", failed)
         } else {

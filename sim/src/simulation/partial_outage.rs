@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::engine::Engine;
-use super::operation_log::{ALL_TIME, Row, Status};
+use super::operation_log::{ALL_TIME, OperationLog, Row, Status};
 use super::progress::{FAILURES, UNANSWERED};
 use crate::protocol::NodeId;
 use crate::time::{SimTime, Span};
@@ -96,16 +96,20 @@ pub(super) struct LateRecovery {
     pub(super) is_ongoing: bool,
 }
 
-/// Whether an operation called since `healed` failed in a group that has not succeeded since then,
-/// but did before.
-pub(super) fn awaits_recovery(rows: &[Row], healed: SimTime) -> bool {
-    let (before, after) = rows.split_at(rows.partition_point(|row| row.called < healed));
-    let succeeds = |group: &Group, rows: &[Row]| {
-        rows.iter().any(|row| row.status == Status::Ok && group.contains(row))
-    };
-    let failed = after.iter().rev().filter(|row| row.has_failed()).take(LATEST_FAILURES);
-    let mut groups = failed.flat_map(|row| Group::all_of(row).into_iter().take(3));
-    groups.any(|group| !succeeds(&group, after) && succeeds(&group, before))
+/// Whether a client, kind or key has not succeeded since `healed`, although one of its operations has
+/// failed or gone unanswered since then.
+pub(super) fn awaits_recovery(log: &OperationLog, healed: SimTime, now: SimTime) -> bool {
+    let failed = log.called_since(healed).iter().rev().filter(|row| row.has_failed());
+    let unanswered = log.open().take_while(|row| row.called.max(healed).after(UNANSWERED) <= now);
+    let lost = failed.chain(unanswered).take(LATEST_FAILURES);
+    lost.flat_map(|row| Group::all_of(row).into_iter().take(3)).any(|group| {
+        let members = || log.rows.iter().rev().filter(|row| group.contains(row));
+        match members().find(|row| row.status == Status::Ok) {
+            Some(success) => success.ended < healed,
+            // A kind may be unsupported, and a rare key may never be tried again.
+            None => group.kind.is_none() && members().nth(1).is_some(),
+        }
+    })
 }
 
 impl<'a> dyn Engine<'a> + '_ {
@@ -183,7 +187,8 @@ impl<'a> dyn Engine<'a> + '_ {
             }
         }
         let failures = failed.len() as u64;
-        let rate = others.estimate().max(own.estimate()).max(MIN_FAILURE_RATE);
+        let rates = [others, own, self.sibling_rate(group, first.called)].map(Rate::estimate);
+        let rate = rates.into_iter().fold(MIN_FAILURE_RATE, f64::max);
         // Any of this many groups of the same size could have had the streak.
         let peers = (others.all + failures) as f64 / failures as f64;
         let probability = streak_probability(rate, failures) * peers;
@@ -195,6 +200,18 @@ impl<'a> dyn Engine<'a> + '_ {
             last_success: success,
             is_conclusive: probability < CONCLUSIVE,
         })
+    }
+
+    /// The failure rate since `from` of a group's kind of operation outside the group. Some kinds
+    /// often fail by design, such as transactions under contention.
+    fn sibling_rate(&self, group: Group, from: SimTime) -> Rate {
+        let mut rate = Rate::default();
+        for row in self.env().operation_log.called_since(from) {
+            if group.kind == Some(row.kind) && !group.contains(row) && row.status != Status::Open {
+                rate.add(row.has_failed());
+            }
+        }
+        rate
     }
 
     /// Whether an operation ran before the first fault or after the last.

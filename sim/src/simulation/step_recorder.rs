@@ -74,7 +74,7 @@ impl Recorder {
             return false;
         }
         self.next_end_check = now.after(PARTIAL_CHECK);
-        !awaits_recovery(&env.operation_log.rows, since)
+        !awaits_recovery(&env.operation_log, since, now)
     }
 
     /// Returns a step without effects, or `None` outside the window.

@@ -153,7 +153,8 @@ impl<'a> dyn Engine<'a> + '_ {
     /// effect.
     fn add_warnings(&self, results: &mut Results, ineffective: &[Ineffective]) {
         let (env, run) = (self.env(), &mut results.assessment);
-        let is_calm = !self.has_lasting_fault();
+        let is_calm =
+            !self.has_lasting_fault() && !matches!(results.progress, Progress::Excused(_));
         let recovery =
             if env.fault_log.is_empty() { Span::ZERO } else { RECOVERY.max(self.longest_wait()) };
         let calm_since = is_calm.then(|| env.last_fault_end.after(recovery));

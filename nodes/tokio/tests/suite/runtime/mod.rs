@@ -3,6 +3,7 @@
 mod clients;
 mod determinism;
 mod diagnostics;
+mod outages;
 mod setup;
 mod tasks;
 
