@@ -146,7 +146,16 @@ impl<'a> dyn Engine<'a> + '_ {
         let is_checked = history.is_some() && checks_replies && !self.is_cut_short();
         let restart = is_checked.then(|| self.last_restart()).flatten();
         let is_read_back = restart.and_then(|at| self.checker().is_read_back(at));
-        Results { history, progress, stall, is_read_back, violations, invariants, assessment, output }
+        Results {
+            history,
+            progress,
+            stall,
+            is_read_back,
+            violations,
+            invariants,
+            assessment,
+            output,
+        }
     }
 
     /// Adds warnings about failures, restart loops, simulation limits and faults that had no

@@ -33,7 +33,7 @@ impl<'a> dyn Engine<'a> + '_ {
             return None;
         }
         let Some(output) = results.output.as_ref().filter(|output| output.is_main) else {
-            return self.hidden_violation(limit, results);
+            return self.judge_hidden(limit, results);
         };
         let (log, window) = (&self.env().output_log, limit.during.unwrap_or(ALL_TIME));
         let all = || records(log.count(ALL_TIME));
@@ -75,16 +75,17 @@ impl<'a> dyn Engine<'a> + '_ {
         Some(finding)
     }
 
-    /// Finds a violation that client operations do not show, such as consumers that have stopped.
-    fn hidden_violation(&self, limit: &Expectation, results: &Results) -> Option<Finding> {
+    /// Judges an outage that client operations do not show, such as consumers that have stopped.
+    fn judge_hidden(&self, limit: &Expectation, results: &Results) -> Option<Finding> {
         match limit.expect {
             Expect::UnavailableAtMost(most) => {
                 let window = limit.during.unwrap_or(ALL_TIME);
                 let span = longest(&self.hidden_outages(results), window);
-                (span > most && span > self.env().operation_log.unavailable(window, self.now()))
-                    .then(|| {
-                        violated(&format!("{}, unseen by callers", format_against(span, most)))
-                    })
+                let log = &self.env().operation_log;
+                let is_decided = span > most || log.successes(window).next().is_some();
+                let measured = format!("{}, unseen by callers", format_against(span, most));
+                (span > Span::ZERO && is_decided && span > log.unavailable(window, self.now()))
+                    .then(|| Finding::new(&measured, span <= most, Evidence::new(1, "outages")))
             }
             Expect::RecoveredWithin(most) if !self.env().bands.is_empty() => {
                 let run = &results.assessment;

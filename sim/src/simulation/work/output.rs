@@ -101,8 +101,10 @@ impl<'a> dyn Engine<'a> + '_ {
         let usual = normal.max(commit_interval).0.saturating_add(IN_TRANSIT.0);
         let backlog = Some(lag.max(open.unwrap_or_default())).filter(|age| age.0 > usual);
         let is_drained = open.is_none() && open_partitions.is_empty() && undelivered.is_empty();
-        let last =
-            log.batches.last().filter(|_| is_drained || run.job == Some(JobStatus::Finished));
+        let last = log
+            .batches
+            .last()
+            .filter(|_| run.job.map_or(is_drained, |job| job == JobStatus::Finished));
         let first = log.batches.iter().map(Batch::created).min().unwrap_or(SimTime::ZERO);
         Some(MeasuredOutput {
             is_main: reader.is_none() || env.operation_log.counts().called == 0,
