@@ -230,6 +230,10 @@ fn work_lines(record: &Record, work: &Work) -> Vec<String> {
     });
     if let Some(l) = work.latency_ns {
         let [p50, p90, p99, p999, max] = [l.p50, l.p90, l.p99, l.p999, l.max].map(rounded);
+        let max = match record.head.pending_beyond_max_latency().filter(|_| !is_output) {
+            Some(age) => format!("{max} · oldest pending {}", rounded(age.0)),
+            None => max,
+        };
         lines.push(format!(
             "latency       p50 {p50} · p90 {p90} · p99 {p99} · p99.9 {p999} · max {max}"
         ));

@@ -235,12 +235,10 @@ fn a_collapse_does_not_count_as_a_recovery() {
         Fail,
         "collapse without an active fault; operations that failed or timed out: 4513",
     );
-    shows(
-        text,
-        &["expect=[{recovered_within=\"1h\"}]"],
-        Inconclusive,
-        "failures lasted until the end",
-    );
+    // The bound is undecided, but the keys of the empty caches are never served again.
+    let patient = output(text, &["expect=[{recovered_within=\"1h\"}]"], Fail);
+    assert!(patient.starts_with("progress violated; collapse"), "{patient}");
+    assert!(patient.contains("failures lasted until the end"), "{patient}");
     let output = output(text, &["workload.rate=100/s"], Pass);
     assert!(!output.contains("collapse"), "{output}");
 }

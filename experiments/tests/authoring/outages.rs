@@ -187,6 +187,7 @@ fn recovery_lasts_until_every_part_has_recovered() {
 fn random_loss_is_no_outage() {
     for (seed, keys) in (0..12).zip(["keys = 4", "keys = 40", "keys = 400"].iter().cycle()) {
         let text = scenario(CORRECT, "network.loss = 0.3\nexpect = [{ progress = true }]");
+        let text = text.replace("true }]", "true }, { recovered_within = '5s' }]");
         let head = run(&text.replace("keys = 4", keys), seed);
         assert_eq!(head.verdict, RunVerdict::Pass, "{:?}", head.expectations);
     }
@@ -241,7 +242,7 @@ fn generated_scenarios_distinguish_dead_shards_from_slow_ones() {
 #[ignore = "full tier"]
 fn generated_scenarios_find_a_shard_that_hangs() {
     let failure = generated("odd_keys = true, retries = true").run().unwrap_err();
-    assert!(failure.to_string().contains("pending"), "{failure}");
+    assert_eq!(failure.property.as_deref(), Some("progress"), "{failure}");
     generated("odd_keys = true, retries = true, seconds = 12").run().unwrap();
 }
 

@@ -86,6 +86,9 @@ fn measures(record: &Record, work: &Work) -> Markup {
             (tile("p50 latency", &span(latency.p50), &format!("mean {}", span(latency.mean))))
             (tile("p99 latency", &span(latency.p99), &format!("max {}", span(latency.max))))
         }
+        @if let Some(age) = record.head.pending_beyond_max_latency().filter(|_| work.unit == WorkUnit::Operations) {
+            (tile("oldest pending", &span(age.0), "not counted in latency"))
+        }
         @if let Some(longest) = record.notable_outage(work) {
             (tile("longest outage", &span(longest), "work waited, none completed"))
         }

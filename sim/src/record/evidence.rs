@@ -278,7 +278,8 @@ impl RunSummary {
     /// misleading. Not a stable API.
     #[doc(hidden)]
     pub fn pending_beyond_max_latency(&self) -> Option<Span> {
-        self.longest_pending().filter(|age| age.0 / 2 > self.latency_ns.max)
+        let latency = &self.latency_ns;
+        self.longest_pending().filter(|age| latency.count > 0 && age.0 / 2 > latency.max)
     }
 
     /// Whether no successful operation overlapped the period of faults. Not a stable API.

@@ -442,10 +442,10 @@ impl<'a> dyn Engine<'a> + '_ {
         };
         let holds = recovery.is_some_and(|span| span <= most);
         let is_over = env.operation_log.is_over(aftermath);
-        if let Some(late) = self.latest_recovery(most).filter(|_| holds) {
+        if let Some(late) = holds.then(|| self.latest_recovery(most)).flatten() {
             let (span, group) = (late.until.since(after.0), self.describe_group(late.group));
             let time = format_against(span, most);
-            if late.is_ongoing {
+            if late.is_ongoing && (is_over || span > most) {
                 let measured = format!("at least {time}: {group} did not succeed again");
                 return Finding { measured, holds: (span > most).then_some(false), evidence };
             } else if span > most || (is_over && Some(span) > recovery) {
