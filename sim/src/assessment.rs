@@ -15,6 +15,8 @@ pub struct Assessment {
     elapsed: Span,
     unchecked: Vec<(&'static str, &'static str)>,
     pub(crate) weaker: Vec<(&'static str, &'static str)>,
+    /// The arguments of [`Assessment::explain_failures`].
+    pub(crate) failure_causes: Vec<(Option<&'static str>, &'static str)>,
     /// The names of the metrics passed to [`Assessment::set_metric`].
     pub(crate) computed: Vec<&'static str>,
     /// The metrics whose true value may be higher, each with the reason.
@@ -83,6 +85,7 @@ impl Assessment {
             unchecked,
             weaker,
             computed: Vec::new(),
+            failure_causes: Vec::new(),
             lower_bounds: Vec::new(),
             output: None,
             needed_roles: Vec::new(),
@@ -153,6 +156,12 @@ impl Assessment {
     #[doc(hidden)]
     pub fn needs_role(&mut self, role: &'static str) {
         self.needed_roles.push(role);
+    }
+
+    /// Gives a reason why operations of a `kind`, or of any kind, may keep failing by design while
+    /// others succeed. Such a partial outage is reported as stalled, and does not violate `progress`.
+    pub fn explain_failures(&mut self, kind: Option<&'static str>, reason: &'static str) {
+        self.failure_causes.push((kind, reason));
     }
 
     /// Marks invariants or metrics as not evaluated. Expectations about them are inconclusive.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use rehearsal_experiments::authoring::*;
 use rehearsal_experiments::prop::FailureKind;
+use rehearsal_experiments::sim::assessment::Assessment;
 use rehearsal_experiments::sim::record::RunSummary;
 use rehearsal_experiments::try_check;
 use schemars::JsonSchema;
@@ -24,6 +25,8 @@ struct Config {
     from_the_start: bool,
     /// Whether clients retry until they get a response.
     retries: bool,
+    /// Whether the protocol declares that writes may fail.
+    may_reject_writes: bool,
 }
 impl protocol::Config for Config {}
 
@@ -87,6 +90,12 @@ impl Protocol for Store {
             fx.arm(Timer::Recovered, Span::millis(1 + 1000 * seconds));
         }
         store
+    }
+
+    fn assess(config: &Config, run: &mut Assessment) {
+        if config.may_reject_writes {
+            run.explain_failures(Some("put"), "the store is read-only");
+        }
     }
 
     fn step(&mut self, input: Input<Self>, fx: &mut Effects<'_, Self>) {
@@ -158,6 +167,13 @@ fn a_client_kind_or_key_that_never_recovers_violates_progress() {
             "{violation:?}"
         );
     }
+}
+
+#[test]
+fn a_protocol_can_explain_the_failures_of_one_kind() {
+    let head = |kind| run(&scenario(&format!("kind = {kind}, may_reject_writes = true"), ""), 1);
+    assert!(head(1).legally_stuck.unwrap().ends_with(": the store is read-only"));
+    assert_eq!([head(0).verdict, head(1).verdict], [RunVerdict::Fail, RunVerdict::Pass]);
 }
 
 #[test]

@@ -6,6 +6,7 @@ use super::engine::Engine;
 use super::operation_log::{ALL_TIME, Row};
 use super::partial_outage::PartialOutage;
 use super::transport::Transport;
+use crate::assessment::Assessment;
 use crate::protocol::NodeId;
 use crate::time::{SimTime, Span};
 
@@ -54,7 +55,7 @@ fn pending(operations: usize) -> String {
 
 impl<'a> dyn Engine<'a> + '_ {
     /// The most serious stall, with the start of the oldest.
-    pub(super) fn stall(&self) -> Option<Stall> {
+    pub(super) fn stall(&self, run: &Assessment) -> Option<Stall> {
         if self.is_cut_short() || self.plan().settings().recovers_later {
             return None;
         }
@@ -62,7 +63,7 @@ impl<'a> dyn Engine<'a> + '_ {
         let total = [self.waiting(), self.failing()].into_iter().flatten();
         let total = total.max_by(|a, b| a.progress.cmp(&b.progress));
         let partial = self.partial_outages(deadline).into_iter();
-        let partial = partial.map(|outage| self.partial(&outage, deadline));
+        let partial = partial.map(|outage| self.partial(&outage, deadline, run));
         total.into_iter().chain(self.starved()).chain(partial).reduce(|worst, next| {
             let is_alike = discriminant(&next.progress) == discriminant(&worst.progress);
             let since = worst.since.min(next.since);
@@ -71,7 +72,7 @@ impl<'a> dyn Engine<'a> + '_ {
     }
 
     /// Checks a client, kind of operation or key whose operations keep failing.
-    fn partial(&self, outage: &PartialOutage, deadline: Span) -> Stall {
+    fn partial(&self, outage: &PartialOutage, deadline: Span, run: &Assessment) -> Stall {
         let PartialOutage { group, failures, period: (since, until), last_success, .. } = *outage;
         let subject = match outage.other_keys {
             0 => self.describe_group(group),
@@ -86,10 +87,15 @@ impl<'a> dyn Engine<'a> + '_ {
         if group.kind.is_some_and(|kind| self.is_unsupported(kind)) {
             return stall(Progress::TooEarly(what), self.now());
         }
+        let kinds = self.env().metadata.operations;
+        let kind = group.kind.and_then(|kind| kinds.get(usize::from(kind)).copied());
+        let cause = run.failure_causes.iter().find(|(of, _)| of.is_none() || *of == kind);
         let progress = if !outage.is_conclusive {
             Progress::TooEarly(what + "; that is too few to rule out chance")
         } else if let Some(reason) = self.reason_to_wait().or_else(|| self.node_down()) {
             Progress::Excused(what + &reason)
+        } else if let Some((_, cause)) = cause {
+            Progress::Excused(format!("{what}: {cause}"))
         } else if last_success.is_none() && until.since(since) >= deadline {
             Progress::Unserved(what)
         } else {

@@ -96,8 +96,6 @@ impl<'a> dyn Engine<'a> + '_ {
 
     /// Checks the properties that are decided at the end of a run.
     fn results(&mut self, options: &RunOptions) -> Results {
-        let stall = self.stall();
-        let progress = stall.as_ref().map_or(Progress::Fine, |stall| stall.progress.clone());
         let budget = Budget { configurations: options.check_budget };
         let is_read = super::setup::reads_history(self.plan());
         let history = is_read.then(|| self.checker().linearizable(None, budget)).flatten();
@@ -119,11 +117,7 @@ impl<'a> dyn Engine<'a> + '_ {
                 explanation: Some(explanation),
             });
         }
-        if let Progress::Stuck(why) = &progress {
-            let citation = "progress after the last fault";
-            let why = why.clone();
-            self.env_mut().violate("progress", ViolationKind::Liveness, &[], why, citation);
-        }
+        let earlier = self.env().violations.len();
         let elapsed = Span(self.env().now.0);
         let mut assessment = Assessment::new(self.metrics(), self.plan().duration, elapsed);
         if self.no_server_ran() {
@@ -132,6 +126,15 @@ impl<'a> dyn Engine<'a> + '_ {
         let (unmeasured, reason) = self.unmeasured_leadership();
         assessment.unchecked(unmeasured, reason);
         self.assess(&mut assessment);
+        let stall = self.stall(&assessment);
+        let progress = stall.as_ref().map_or(Progress::Fine, |stall| stall.progress.clone());
+        if let Progress::Stuck(why) = &progress {
+            let citation = "progress after the last fault";
+            let why = why.clone();
+            self.env_mut().violate("progress", ViolationKind::Liveness, &[], why, citation);
+            // A stall comes before the violations of the final state, which it may have caused.
+            self.env_mut().violations[earlier..].rotate_right(1);
+        }
         let violations = std::mem::take(&mut self.env_mut().violations);
         let mut invariants = self.checker().invariant_evidence();
         for (name, evidence) in &mut invariants {
