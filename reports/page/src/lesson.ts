@@ -50,15 +50,19 @@ export class Lesson {
     addEventListener("keydown", ({ key, target }) => {
       if ((key === "ArrowLeft" || key === "PageUp") && target !== this.menu) void this.show(this.parts.length - 1, -1);
     }, { signal });
-    await Promise.all([...this.summary.querySelectorAll<HTMLElement>("figure")].map(async (figure) => {
+    const shown = await Promise.all([...this.summary.querySelectorAll<HTMLElement>("figure")].map(async (figure) => {
       const trace = await readTrace(this.parts[Number(figure.dataset["part"])].content);
       const { moment } = narratedSteps(trace)[Number(figure.dataset["step"])];
-      const [picture, scene] = [new Picture(new StagedRun(trace), [moment]), figure.querySelector<HTMLElement>(".scene")!];
+      return { figure, moment, now: moment.now, run: new StagedRun(trace) };
+    }));
+    for (const { figure, moment, run } of shown) {
+      run.beside = shown;
+      const [picture, scene] = [new Picture(run, [moment]), figure.querySelector<HTMLElement>(".scene")!];
       scene.dataset["views"] = String(picture.views.length);
       const draw = (): void => void (scene.innerHTML = picture.draw(moment, scene.clientWidth, scene.clientHeight));
       addEventListener("resize", draw, { signal });
       draw();
-    }));
+    }
     this.section.dataset["ready"] = "yes";
   }
 }

@@ -56,7 +56,8 @@ function ownQueues(fields: Field[]): Line[] {
   return fields.flatMap(({ name, value }): Line[] => {
     const [queue, other] = queues(value) ?? [];
     if (!queue || other || queue.of) return [];
-    const fill = queue.length / (queue.room < Infinity ? Math.max(1, queue.room) : Math.max(20, queue.length));
+    // An unbounded queue is half full at 50 and never full, so that its bar has the same scale in every run.
+    const fill = queue.length / (queue.room < Infinity ? Math.max(1, queue.room) : queue.length + 50);
     return [{ kind: "queue", text: `${fieldLabel(name)} ${inWords(value)}`, fill: Math.min(1, fill) }];
   });
 }

@@ -55,20 +55,22 @@ function samples(run: StagedRun): (Figures & { time: number })[] {
 export function load(run: StagedRun, { now }: Moment, width: number, height: number): string {
   const { trace } = run;
   const [all, current] = [samples(run), { time: now, ...figures(run, now) }];
-  const hasRetries = all.some(({ calls, sent }) => sent > calls * 1.05);
+  const compared = [...all, current, ...run.beside.flatMap((other) => [...samples(other.run), figures(other.run, other.now)])];
+  const end = Math.max(1, trace.end, ...run.beside.map((other) => other.run.trace.end));
+  const hasRetries = compared.some(({ calls, sent }) => sent > calls * 1.05);
   const font = Math.max(8, Math.min(19, width / (hasRetries ? 32 : 25), height / 15));
   const past = [...all.filter(({ time }) => time < now), current];
   const [left, right, each] = [measure("1 000 ms", font * 0.9) + 8, width - font * 1.4, (height - font * 1.3) / CHARTS.length];
-  const x = (time: number): number => left + ((right - left) * time) / Math.max(1, trace.end);
+  const x = (time: number): number => left + ((right - left) * time) / end;
   const charts = CHARTS.map(({ series: possible, format }, index) => {
     const series = possible.filter(({ key }) => key !== "sent" || hasRetries);
     const [top, bottom] = [index * each + font * 2.2, (index + 1) * each - font * 0.6];
-    const highest = Math.max(1, ...[...all, current].flatMap((sample) => series.map(({ key }) => sample[key] || 0)));
+    const highest = Math.max(1, ...compared.flatMap((sample) => series.map(({ key }) => sample[key] || 0)));
     const limit = Math.ceil(highest / roundStep(highest, 4)) * roundStep(highest, 4);
     const y = (value: number): number => bottom - ((bottom - top) * value) / limit;
     const faults = trace.facts.faults.filter(({ from }) => from <= now).slice(0, 20).map(({ from, to }) => {
-      const [start, end] = [x(from), x(Math.min(now, to ?? now))];
-      return rect("fault", { x: (start + end) / 2, y: (top + bottom) / 2, w: Math.max(2, end - start), h: bottom - top });
+      const [start, stop] = [x(from), x(Math.min(now, to ?? now))];
+      return rect("fault", { x: (start + stop) / 2, y: (top + bottom) / 2, w: Math.max(2, stop - start), h: bottom - top });
     });
     const curves = series.map(({ key, name }, place) => {
       const steps = past.map((sample, at) => (Number.isNaN(sample[key]) ? "" : `${at && !Number.isNaN(past[at - 1][key]) ? "L" : "M"}${px(x(sample.time))} ${px(y(sample[key]))}`));
@@ -80,7 +82,7 @@ export function load(run: StagedRun, { now }: Moment, width: number, height: num
     const scale = [0, limit].map((value) => `<path class="wire" d="M${px(left)} ${px(y(value))}H${px(right)}"/>${line("soft", { x: left - 6, y: y(value) }, value ? format(value) : "0", font * 0.9, "end")}`);
     return faults.join("") + scale.join("") + curves.join("");
   });
-  const step = roundStep(trace.end, 4);
-  const ticks = Array.from({ length: Math.floor(trace.end / step) + 1 }, (_, index) => line("soft", { x: x(index * step), y: height - font * 0.7 }, span(index * step), font * 0.9));
+  const step = roundStep(end, 4);
+  const ticks = Array.from({ length: Math.floor(end / step) + 1 }, (_, index) => line("soft", { x: x(index * step), y: height - font * 0.7 }, span(index * step), font * 0.9));
   return charts.join("") + ticks.join("");
 }

@@ -32,6 +32,8 @@ export class StagedRun {
   readonly latency: number;
   /** The pairs of sender and receiver that occur. */
   readonly links: [number, number][];
+  /** The runs that are shown side by side, each with its time. Their charts share scales. */
+  beside: readonly { run: StagedRun; now: number }[] = [];
 
   constructor(readonly trace: Trace) {
     const { c, facts } = trace;
