@@ -8,6 +8,7 @@ use rehearsal_sim::effects::Effects;
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::invariant::{Evidence, Invariant, InvariantViolation, Monitor, ObservedEvent};
 use rehearsal_sim::kinds;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{self, Boot, Input, NodeId, NodeStatus, Protocol, RoleInfo};
 use rehearsal_sim::service::Outcome;
 use rehearsal_sim::uses::{Feature, Uses};
@@ -166,7 +167,7 @@ impl Protocol for Node {
     ];
     const KEY_FIGURES: &'static [(&'static str, &'static str)] = &[
         ("server_messages", "messages between servers"),
-        (figures::MESSAGES_PER_OP, "messages per operation (thousandths)"),
+        (figures::MESSAGES_PER_OP, "messages per operation"),
         (figures::STABLE_LATENCY[0].0, "median stable latency"),
         (figures::STABLE_LATENCY[3].0, "maximum stable latency"),
         (figures::STALE, "stale values"),
@@ -253,5 +254,9 @@ impl Protocol for Node {
                 "this workload is checked with `valid_history = true`",
             );
         }
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(include_str!("metrics.txt"));
     }
 }

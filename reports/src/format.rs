@@ -1,8 +1,10 @@
 //! Formats numbers, durations and text for display. Everything uses integers or a fixed number of
 //! decimals, so the output is deterministic.
 
-use rehearsal_sim::metrics::is_span;
+use rehearsal_sim::metrics::MetricDefinition;
 use rehearsal_sim::time::SimTime;
+
+use crate::comparison::{Unit, format_value};
 
 /// The no-break space, used between digit groups and before units.
 const NBSP: char = '\u{a0}';
@@ -17,12 +19,41 @@ pub(crate) fn signed(n: i64) -> String {
     if n < 0 { format!("−{}", count(n.unsigned_abs())) } else { count(n.unsigned_abs()) }
 }
 
-/// Formats a metric's value, as a duration if the metric's name indicates nanoseconds.
-pub(crate) fn metric(name: &str, value: i64) -> String {
-    match u64::try_from(value) {
-        Ok(ns) if is_span(name) => span(ns),
-        _ => signed(value),
+/// Formats a metric's stored value in its unit.
+pub(crate) fn metric(metric: &MetricDefinition, value: i64) -> String {
+    if metric.unit == "count" { signed(value) } else { scaled(metric, metric.scaled(value as f64)) }
+}
+
+/// Formats a metric's [scaled](MetricDefinition::scaled) value with its unit.
+pub(crate) fn scaled(metric: &MetricDefinition, value: f64) -> String {
+    let unit = metric.printed_unit().map(|unit| format!("{NBSP}{unit}"));
+    format_value(Unit::of(metric), value) + &unit.unwrap_or_default()
+}
+
+/// Relates a value to another: ` (25 % lower)` or ` (3 times as high)`. Empty unless both are positive.
+pub(crate) fn relative(value: f64, other: f64) -> String {
+    match value / other {
+        _ if value <= 0.0 || other <= 0.0 => String::new(),
+        ratio @ 2.0.. => format!(" ({} times as high)", rate(ratio)),
+        ratio @ 1.0.. => format!(" ({}{NBSP}% higher)", rate(100.0 * (ratio - 1.0))),
+        ratio @ 0.1.. => format!(" ({}{NBSP}% lower)", rate(100.0 * (1.0 - ratio))),
+        ratio => format!(" (lower by a factor of {})", rate(1.0 / ratio)),
     }
+}
+
+/// Joins items as `a, b and c`, with the given conjunction.
+pub(crate) fn list(items: &[String], conjunction: &str) -> String {
+    match items {
+        [first @ .., last] if !first.is_empty() => {
+            format!("{} {conjunction} {last}", first.join(", "))
+        }
+        _ => items.concat(),
+    }
+}
+
+/// The tooltip of a metric's label: its name and meaning.
+pub(crate) fn tooltip(MetricDefinition { name, meaning, .. }: &MetricDefinition) -> String {
+    if meaning.is_empty() { name.clone() } else { format!("{name}: {meaning}") }
 }
 
 /// A rate with about three significant digits: `1 250`, `49.5`, `0.25`.
@@ -64,6 +95,10 @@ pub(crate) fn tick(x: f64) -> String {
 }
 
 pub(crate) fn capitalize(text: &str) -> String {
+    // Percentiles and node names, such as `p99` and `n1`, keep their case.
+    if text.chars().nth(1).is_some_and(|second| second.is_ascii_digit()) {
+        return text.to_owned();
+    }
     let mut chars = text.chars();
     chars.next().into_iter().flat_map(char::to_uppercase).chain(chars).collect()
 }

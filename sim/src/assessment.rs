@@ -1,5 +1,6 @@
 //! Lets a protocol add metrics and warnings to the verdict when a run ends.
 
+use crate::metrics::MetricDefinitions;
 use crate::record::{EvidenceWriter, Metrics, Warning};
 use crate::time::{SimTime, Span};
 
@@ -11,9 +12,11 @@ pub struct Assessment {
     pub(crate) warnings: Vec<Warning>,
     pub(crate) job: Option<JobStatus>,
     pub(crate) key_figures: &'static [(&'static str, &'static str)],
+    /// The protocol's [`define_metrics`](crate::protocol::Protocol::define_metrics).
+    pub(crate) define_metrics: fn(&mut MetricDefinitions),
     duration: Span,
     elapsed: Span,
-    unchecked: Vec<(&'static str, &'static str)>,
+    pub(crate) unchecked: Vec<(&'static str, &'static str)>,
     pub(crate) weaker: Vec<(&'static str, &'static str)>,
     /// The arguments of [`Assessment::explain_failures`].
     pub(crate) failure_causes: Vec<(Option<&'static str>, &'static str)>,
@@ -82,6 +85,7 @@ impl Assessment {
             duration,
             elapsed,
             key_figures: &[],
+            define_metrics: |_| {},
             unchecked,
             weaker,
             computed: Vec::new(),

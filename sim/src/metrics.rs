@@ -1,9 +1,27 @@
-//! Naming conventions for metrics, and latency histograms.
+//! The definitions and naming conventions of metrics, and latency histograms.
 //!
 //! A single run keeps every operation, so its percentiles are exact. Sweeps merge thousands of runs
 //! and use histograms instead, which take a few kilobytes and keep three significant digits.
 
+mod definitions;
+
+#[doc(hidden)]
+pub use self::definitions::MetricDefinition;
+pub use self::definitions::MetricDefinitions;
 use crate::record::Latency;
+
+/// The text that stands for a metric without a sample. Not a stable API.
+#[doc(hidden)]
+pub const NO_DATA: &str = "no data";
+
+/// The name suffixes of measurements. Unlike a counter, a measurement is meaningless without a
+/// sample.
+pub(crate) const UNITS: [&str; 6] = ["_ns", "_us", "_ms", "_milli", "_max", "_min"];
+
+/// Whether a metric has no value until it is reported. A time average starts at zero.
+pub(crate) fn needs_sample(metric: &str) -> bool {
+    UNITS.iter().any(|unit| metric.ends_with(unit)) && !metric.ends_with("_mean_milli")
+}
 
 /// Whether a metric is a duration in nanoseconds. The name of such a metric ends with `_ns`, or
 /// with `_ns_max` for the maximum of a gauge.

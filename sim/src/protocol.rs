@@ -499,6 +499,10 @@ pub trait Protocol: Sized + Debug + 'static {
     /// Adds context to the verdict when the run ends, such as a failed job, dropped data, or a
     /// check that could not be made.
     fn assess(_config: &Self::Config, _run: &mut Assessment) {}
+
+    /// Defines the labels, units and meanings of the metrics, for reports and `list metrics`. By
+    /// default, a metric's name gives its label and unit.
+    fn define_metrics(_metrics: &mut crate::metrics::MetricDefinitions) {}
 }
 
 /// A protocol whose state can be cloned, compared and hashed for state-space exploration. The

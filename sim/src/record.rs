@@ -7,6 +7,7 @@ mod causal_chain;
 mod evidence;
 mod load;
 mod measured;
+mod metric_values;
 mod narration;
 mod notation;
 mod trace;

@@ -9,6 +9,7 @@ use rehearsal_experiments::table::table;
 use rehearsal_reports::comparison::{Comparison, Difference, Interval, Unit, Variant, Verdict};
 use rehearsal_scenarios::{Loaded, Point};
 use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::metrics::{MetricDefinitions, NO_DATA};
 use rehearsal_sim::plan::RunOptions;
 use rehearsal_sim::record::RunVerdict;
 use serde::Serialize;
@@ -17,11 +18,11 @@ use super::export::Export;
 use super::open::Open;
 use super::print::{self, BOLD, DIM, PLAIN};
 use super::results::ResultsDir;
-use super::variants::differences::{differences, lead_with_key_figures};
+use super::variants::differences::{differences, measured};
 use super::variants::matrix::{has_operations, verdicts};
 use super::variants::{
-    Candidate, MIN_RELIABLE_SEEDS, Page, VariantJson, early_stop_warning, exit, failures,
-    idle_warning, key, run_all, shown, verdict,
+    Candidate, MIN_RELIABLE_SEEDS, Page, VariantJson, answer_line, early_stop_warning, exit,
+    failures, idle_warning, key, run_all, shown, shown_metric, verdict,
 };
 use super::{Exit, Failure, console, options, replay};
 
@@ -153,6 +154,8 @@ struct Output<'a> {
     a: OutputSide<'a>,
     b: OutputSide<'a>,
     differences: Vec<OutputDifference<'a>>,
+    /// The differences that the report shows, which leave out runs without data.
+    measured_differences: Vec<OutputDifference<'a>>,
     files: [&'static str; 2],
 }
 
@@ -245,9 +248,7 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     let seeds = seeds.unwrap_or_else(|| default_seeds(first.loaded.plan.seed, DEFAULT_SEEDS));
     let arrivals = Arrivals::of([&first.loaded, &second.loaded]);
     let variants = run_all(&candidates, &seeds, options::runner(args.jobs, args.check_budget))?;
-    let differences = differences(&variants[0], &variants[1]);
     let key = key(&candidates, &variants, &seeds);
-    let output = output(&candidates, &variants, &seeds, &arrivals, &differences);
     let exit = exit(&variants);
     let mut warnings = warnings(&arrivals, &seeds);
     warnings.extend(early_stop_warning(&candidates, &variants));
@@ -262,13 +263,14 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
         variants,
         notes: arrivals.same.then(|| arrivals.sentence("both")).into_iter().collect(),
         warnings,
-        differences,
+        differences: Vec::new(),
         command: args.repeat_command(&seeds),
     };
     if !has_operations(&comparison.variants) {
         comparison.notes.clear();
-        lead_with_key_figures(&mut comparison);
     }
+    comparison.differences = measured(&comparison);
+    let output = output(&candidates, &comparison, &arrivals);
     let text = (!args.json).then(|| text(&comparison) + "\n");
     let remarks = [&first.loaded.remarks, &second.loaded.remarks];
     let introduction = super::variants::introduction([&first.loaded, &second.loaded]);
@@ -329,21 +331,22 @@ fn warnings(arrivals: &Arrivals, seeds: &Range<u64>) -> Vec<String> {
     warnings
 }
 
-fn output(
-    [a, b]: &[Candidate; 2],
-    variants: &[Variant],
-    seeds: &Range<u64>,
-    arrivals: &Arrivals,
-    differences: &[Difference],
-) -> String {
+fn output([a, b]: &[Candidate; 2], comparison: &Comparison, arrivals: &Arrivals) -> String {
+    let variants = &comparison.variants;
+    let differences = differences(&variants[0], &variants[1]);
+    let measured = comparison
+        .differences
+        .iter()
+        .map(|one| OutputDifference { measure: one.key(), ..OutputDifference::of(one) });
     let output = Output {
         version: env!("CARGO_PKG_VERSION"),
-        seeds: [seeds.start, seeds.end],
+        seeds: comparison.seeds,
         verdict: verdict(variants),
         arrivals,
         a: OutputSide::of(a, &variants[0]),
         b: OutputSide::of(b, &variants[1]),
         differences: differences.iter().map(OutputDifference::of).collect(),
+        measured_differences: measured.collect(),
         files: ["compare.json", "report.html"],
     };
     serde_json::to_string(&output).expect("the output serializes to JSON")
@@ -354,7 +357,9 @@ fn text(comparison: &Comparison) -> String {
     let [first, end] = comparison.seeds;
     let (badge, title) =
         (print::badge(verdict(variants)), console::escape_controls(&comparison.title));
-    let mut text = format!("{badge}  {BOLD}{title}{PLAIN}\n{DIM}seeds {first}..{end}{PLAIN}\n");
+    let answer = answer_line(&comparison.answer());
+    let mut text =
+        format!("{badge}  {BOLD}{title}{PLAIN}\n{answer}{DIM}seeds {first}..{end}{PLAIN}\n");
     text += &super::variants::warnings(variants);
     for variant in variants {
         let (label, name) = (&variant.label, console::escape_controls(&variant.name));
@@ -363,7 +368,9 @@ fn text(comparison: &Comparison) -> String {
     text.push('\n');
     let words = ["measure", "mean of A", "mean of B", "B - A", "99 % interval", "change", "B is"];
     let mut rows = vec![words.map(str::to_owned).to_vec()];
-    rows.extend(comparison.differences.iter().map(row));
+    let definitions = comparison.definitions();
+    rows.extend(comparison.differences.iter().map(|one| row(one, &definitions, end - first)));
+    rows.extend(unpaired_rows(comparison, &definitions));
     text += &table(&[true, false, false, false, false, false, true], &rows);
     text.push('\n');
     for note in comparison.notes.iter().chain(&comparison.warnings) {
@@ -372,7 +379,26 @@ fn text(comparison: &Comparison) -> String {
     text + &failures(variants, MAX_FAILURES)
 }
 
-fn row(one: &Difference) -> Vec<String> {
+/// The rows of the main measures for which only one candidate has data.
+fn unpaired_rows(comparison: &Comparison, definitions: &MetricDefinitions) -> Vec<Vec<String>> {
+    let spreads = [0, 1].map(|side| comparison.variants[side].spreads());
+    let mut keys = comparison.leading();
+    keys.retain(|key| spreads.iter().any(|all| !all.contains_key(key.as_str())));
+    let row = |key: &String| {
+        let metric = definitions.get(key);
+        let mut cells = vec![console::escape_controls(&metric.heading())];
+        for variant in &comparison.variants {
+            let all = variant.heads.iter().filter_map(|head| head.values().remove(key.as_str()));
+            let (sum, count) = all.fold((0.0, 0.0), |(sum, count), one| (sum + one, count + 1.0));
+            cells.push(shown_metric(&metric, (count > 0.0).then(|| sum / count)));
+        }
+        cells.extend(["-"; 4].map(str::to_owned));
+        cells
+    };
+    keys.iter().map(row).collect()
+}
+
+fn row(one: &Difference, definitions: &MetricDefinitions, seeds: u64) -> Vec<String> {
     let number = |number: f64| shown(one.unit, number);
     let interval = one.interval.map(|Interval { low, high }| match one.verdict {
         Verdict::Same => "-".to_owned(),
@@ -386,13 +412,18 @@ fn row(one: &Difference) -> Vec<String> {
         }
     });
     vec![
-        console::escape_controls(&one.name),
+        console::escape_controls(&definitions.get(one.key()).heading()),
         number(one.mean_a),
         number(one.mean_b),
         number(one.mean),
         interval.unwrap_or_else(|| "-".to_owned()),
         change.unwrap_or_else(|| "-".to_owned()),
-        one.verdict.label().to_owned(),
+        match seeds - one.pairs {
+            0 => one.verdict.label().to_owned(),
+            rest => {
+                format!("{} ({NO_DATA} in {})", one.verdict.label(), print::counted(rest, "seed"))
+            }
+        },
     ]
 }
 

@@ -1,5 +1,7 @@
 //! `rehearsal list`: lists the bundled scenarios and other built-in items.
 
+mod metrics;
+
 use std::ffi::OsStr;
 
 use clap::ValueEnum;
@@ -64,6 +66,8 @@ enum ListKind {
     Exercises,
     /// The checked properties, with their sources
     Properties,
+    /// The metrics, with their labels, units and meanings, by protocol
+    Metrics,
     /// The bugs that can be planted
     Bugs,
     /// The coverage probes that a sweep reports, by protocol
@@ -227,9 +231,10 @@ fn items(catalog: &[Entry], what: ListKind, filter: &[String]) -> Vec<Item> {
     // that mentions it.
     let named = filter.first().and_then(|word| Entry::find(catalog, word));
     let (entries, filter) = match (what, named) {
-        (ListKind::Properties | ListKind::Bugs | ListKind::Probes, Some(entry)) => {
-            (std::slice::from_ref(entry), &filter[1..])
-        }
+        (
+            ListKind::Properties | ListKind::Metrics | ListKind::Bugs | ListKind::Probes,
+            Some(entry),
+        ) => (std::slice::from_ref(entry), &filter[1..]),
         _ => (catalog, filter),
     };
     let mut items: Vec<Item> = match what {
@@ -241,6 +246,7 @@ fn items(catalog: &[Entry], what: ListKind, filter: &[String]) -> Vec<Item> {
             .collect(),
         ListKind::Protocols => catalog.iter().map(protocol).collect(),
         ListKind::Properties => properties(entries),
+        ListKind::Metrics => metrics::items(entries),
         ListKind::Bugs => entries.iter().flat_map(bugs).collect(),
         ListKind::Probes => entries.iter().flat_map(probes).collect(),
         ListKind::Commands => [&CLUSTER].into_iter().chain(COMMANDS).map(command).collect(),
@@ -249,7 +255,7 @@ fn items(catalog: &[Entry], what: ListKind, filter: &[String]) -> Vec<Item> {
         ListKind::Checkers => checkers(),
     };
     items.retain(|item| {
-        let keys = ["name", "title", "description", "id", "aliases"];
+        let keys = ["name", "label", "title", "description", "id", "aliases"];
         let fields = keys.iter().filter_map(|key| item.json.get(key).filter(|it| !it.is_null()));
         matches(filter, &fields.fold(item.heading.clone(), |all, field| format!("{all} {field}")))
     });

@@ -8,7 +8,6 @@ pub(crate) use rehearsal_experiments::text::{
 };
 pub(crate) use rehearsal_experiments::violations::violations;
 use rehearsal_scenarios::SwarmScenario;
-use rehearsal_sim::metrics::is_span;
 use rehearsal_sim::record::{
     Check, CheckStatus, KeyFigure, Measured, Record, RunSummary, RunVerdict, Violation,
     ViolationKind, Work, WorkUnit,
@@ -189,10 +188,14 @@ fn headline_and_measures(record: &Record, wall_ns: u64, overrides: &str) -> Stri
     line(format!("{colour}{}{PLAIN}\n", escape_controls(&head.headline())));
     let work = head.work();
     work.iter().flat_map(|work| work_lines(record, work)).for_each(&mut line);
-    let figure = |one: &KeyFigure| match (one.decimal(), u64::try_from(one.value)) {
-        (Some((label, value)), _) => format!("{label} {value}"),
-        (_, Ok(ns)) if is_span(&one.metric) => format!("{} {}", one.label, rounded(ns)),
-        _ => format!("{} {}", one.label, one.value),
+    let definitions = head.definitions();
+    let figure = |one: &KeyFigure| {
+        let metric = definitions.get(&one.metric);
+        format!(
+            "{} {}",
+            metric.heading(),
+            super::variants::shown_metric(&metric, Some(one.value as f64))
+        )
     };
     let figures: Vec<String> = head
         .key_figures()
@@ -265,12 +268,12 @@ fn messages(head: &RunSummary) -> String {
 }
 
 /// A check, with its measurement if it is an expectation.
-type CheckRow<'a> = (Check, Option<&'a str>);
+type CheckRow = (Check, Option<String>);
 
 /// Returns a row for each expectation and for each property that no expectation names. Properties
 /// that were not exercised are returned separately, as one line.
-fn checks(head: &RunSummary) -> (Vec<CheckRow<'_>>, String) {
-    let measured = head.expectations.iter().map(|one| Some(one.measured.as_str()));
+fn checks(head: &RunSummary) -> (Vec<CheckRow>, String) {
+    let measured = head.expectations.iter().map(|one| Some(head.describe_measured(one)));
     let mut rows: Vec<_> = head.expectation_checks().into_iter().zip(measured).collect();
     let mut unexercised = Vec::new();
     for check in head.property_checks() {
@@ -289,8 +292,8 @@ fn checks(head: &RunSummary) -> (Vec<CheckRow<'_>>, String) {
 
 /// Merges expectations that are inconclusive for the same reason into one row that lists their
 /// keys.
-fn merge_inconclusive(rows: Vec<CheckRow<'_>>) -> Vec<CheckRow<'_>> {
-    let mut merged: Vec<CheckRow<'_>> = Vec::new();
+fn merge_inconclusive(rows: Vec<CheckRow>) -> Vec<CheckRow> {
+    let mut merged: Vec<CheckRow> = Vec::new();
     for (check, reason) in rows {
         let same = merged.iter_mut().find(|(other, other_reason)| {
             [check.status, other.status] == [CheckStatus::Inconclusive; 2]
@@ -308,7 +311,7 @@ fn merge_inconclusive(rows: Vec<CheckRow<'_>>) -> Vec<CheckRow<'_>> {
     merged
 }
 
-fn check_lines(rows: &[CheckRow<'_>]) -> Vec<String> {
+fn check_lines(rows: &[CheckRow]) -> Vec<String> {
     let name = |check: &Check| escape_controls(check.checked_as.as_ref().unwrap_or(&check.name));
     let widths = rows.iter().map(|(check, _)| name(check).chars().count());
     let width = widths.max().unwrap_or(0).min(MAX_NAME_WIDTH);
@@ -321,7 +324,7 @@ fn check_lines(rows: &[CheckRow<'_>]) -> Vec<String> {
             _ if measured.is_none() => (YELLOW, "undecided"),
             _ => (YELLOW, "inconclusive"),
         };
-        let found = match (check.status, measured.map(escape_controls)) {
+        let found = match (check.status, measured.as_deref().map(escape_controls)) {
             _ if check.checked_as.is_some() => {
                 Some(format!("in place of {}", escape_controls(&check.name)))
             }

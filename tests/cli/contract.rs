@@ -25,6 +25,7 @@ const FIELDS: &[&str] = &[
     "headline",
     "warnings",
     "evidence",
+    "metrics_without_data",
     "files",
     "host",
 ];
@@ -37,6 +38,7 @@ const SWEEP: &[&str] = &[
     "asked",
     "measures",
     "metrics",
+    "measured",
     "failed_seeds",
     "inconclusive_seeds",
     "digests",

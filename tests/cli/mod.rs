@@ -33,6 +33,7 @@ mod leaks;
 #[cfg(unix)]
 mod maelstrom;
 mod matrix_ranges;
+mod metrics;
 mod narration;
 mod newcomer;
 mod node_launchers;

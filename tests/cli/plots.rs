@@ -1,5 +1,7 @@
 //! The values and captions of plots, and the summaries around them.
 
+use rehearsal::protocols::catalog::CATALOG;
+
 use crate::cli::support::{TestDir, after_label};
 
 /// Adds `job.toml`, which reads 200 records per second for three seconds.
@@ -71,9 +73,9 @@ fn throughput_by_load_covers_the_active_period() {
 fn operation_measures_are_omitted_without_operations() {
     let dir = with_job();
     let out = dir.run_line("sweep job.toml --seeds 0..2 --verbose").exits(0).out;
-    assert!(!out.contains("operation") && out.contains("seed of max"), "{out}");
+    assert!(!out.contains("operations") && out.contains("seed of max"), "{out}");
     let compare = "compare job.toml --set-b network.latency=2ms --seeds 0..2";
-    assert!(!dir.run_line(compare).exits(0).out.contains("ok/s"));
+    assert!(!dir.run_line(compare).exits(0).out.contains("ops/s"));
     let json = dir.run_line(&format!("{compare} --json")).exits(0).json();
     assert_eq!(json["differences"][0]["measure"], "ok/s");
 }
@@ -120,15 +122,17 @@ fn every_significant_change_is_drawn_and_every_change_exported() {
     let json = dir.run_line(compare).exits(0).json();
     let [svg, csv] = ["svg", "csv"].map(|kind| dir.read(&format!("out/change-from-a-to-b.{kind}")));
     assert!(csv.lines().count() > 17);
-    for row in json["differences"].as_array().unwrap() {
+    let balancer = rehearsal::sim::catalog::Entry::find(CATALOG, "load-balancing").unwrap();
+    let (definitions, svg) = (balancer.metric_definitions(), svg.to_lowercase());
+    for row in json["measured_differences"].as_array().unwrap() {
         let [name, verdict] = ["measure", "b_is"].map(|key| row[key].as_str().unwrap());
         if row["change"].is_number() && name.ends_with("_milli") && !verdict.contains("same") {
             assert!(csv.contains(&format!("\n{name},")), "{name}");
         }
         if ["higher", "lower"].contains(&verdict) {
-            assert!(svg.contains(name), "{name}");
+            assert!(svg.contains(&definitions.get(name).label), "{name}");
         } else if name.starts_with("busy_n") {
-            assert!(!svg.contains(name), "{name}");
+            assert!(!svg.contains(&definitions.get(name).label), "{name}");
         }
     }
 }

@@ -100,7 +100,8 @@ impl Run {
                 all.sort_by(f64::total_cmp);
                 (all[(all.len() * percent).div_ceil(100) - 1], all.len())
             };
-            self.tile(&format!("{name} latency"), within(0.0, END).0, slack);
+            let kind = if file == "latency" { "latency" } else { "end-to-end latency" };
+            self.tile(&format!("{name} {kind}"), within(0.0, END).0, slack);
             let (rows, mut seen) = (self.series(file, name), 0);
             for row in &rows {
                 let (latency, count) = within(row[0], row[1]);
@@ -144,7 +145,7 @@ fn check_operations(settings: &str, fault: &str) -> [Run; 2] {
         run.rates("throughput", "offered", &run.times("call", "", ""));
         run.rates("throughput", "succeeded", &run.times("reply", "", ""));
         run.latencies("latency", &done, 0.0);
-        assert_eq!(run.page.contains(">longest outage</dt>"), !fault.is_empty());
+        assert_eq!(run.page.contains("<dt>longest outage</dt>"), !fault.is_empty());
         if !fault.is_empty() {
             done.extend(open.values().map(|called| (*called, END)));
             run.tile("longest outage", longest_outage(&done), 0.0);
@@ -215,7 +216,7 @@ fn a_stream_job_reports_its_trace() {
             let total = row.text.rsplit(' ').next().unwrap().parse().unwrap();
             done.extend((done.len()..total).map(|index| (index as f64 * EVERY, row.at)));
         }
-        run.tile("throughput", done.len() as f64 / END, 0.0);
+        run.tile("output throughput", done.len() as f64 / END, 0.0);
         run.rates("output-throughput", "output", &Vec::from_iter(done.iter().map(|one| one.1)));
         // Latency is interpolated between the oldest and the newest record of a buffer.
         run.latencies("end-to-end-latency", &done, EVERY);
@@ -230,7 +231,7 @@ fn a_stream_job_reports_its_trace() {
         if let Some(detected) = run.times("note", "coordinator", "Failed").first() {
             let restored = *run.times("view", "coordinator", "-> running").last().unwrap();
             let caught_up = done.iter().rfind(|one| one.0 < restored).unwrap().1;
-            run.tile("longest outage", longest_outage(&done), 0.0);
+            run.tile("longest output outage", longest_outage(&done), 0.0);
             run.tile("detection", detected - 3.0, 0.0);
             run.tile("restore", restored - detected, 0.0);
             run.tile("catching up", caught_up - restored, 0.0);

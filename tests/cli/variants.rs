@@ -46,9 +46,9 @@ fn every_point_runs_with_ten_seeds() {
     assert!(output.out.starts_with("PASS  Ping: a small matrix\n"), "{}", output.out);
     assert!(output.out.contains("loss.toml · 3 points · seeds 1..11 · 30 runs"), "{}", output.out);
     let rows: Vec<Vec<&str>> =
-        output.out.lines().skip(3).take(4).map(|line| line.split_whitespace().collect()).collect();
+        output.out.lines().skip(4).take(4).map(|line| line.split_whitespace().collect()).collect();
     assert_eq!(rows[0][..3], ["point", "network.loss", "runs"]);
-    assert_eq!(rows[0].last(), Some(&"unknown"));
+    assert_eq!(rows[0][3..7], ["throughput", "(ops/s)", "p50", "latency"]);
     for (at, loss) in ["0.0", "0.1", "0.2"].into_iter().enumerate() {
         assert_eq!(rows[at + 1][..4], [(at + 1).to_string().as_str(), loss, "10", "passed"]);
     }
@@ -298,7 +298,7 @@ fn a_comparison_reports_unpaired_runs_few_seeds_and_failures() {
     assert!(
         output.out.contains("B  grid.toml with point 5: network.loss = 0.2, bug = []: 6 passed")
     );
-    assert!(after_label("messages_lost", &output.out).ends_with("higher"), "{}", output.out);
+    assert!(after_label("messages lost", &output.out).ends_with("higher"), "{}", output.out);
 }
 
 #[test]
@@ -314,7 +314,7 @@ fn two_points_of_a_command_line_matrix_can_be_compared() {
     let points = [&matrix[..], &["--point-a", "1", "--point-b", "2"]].concat();
     let output = dir.run(&points).exits(0);
     assert!(output.out.contains("B  ping.toml with point 2: network.loss = 0.2: 6 passed"));
-    assert!(after_label("messages_lost", &output.out).ends_with("higher"), "{}", output.out);
+    assert!(after_label("messages lost", &output.out).ends_with("higher"), "{}", output.out);
     let page = dir.read(after_label("report ", &output.out));
     let again =
         "compare ping.toml --seeds 0..6 --matrix network.loss=0,0.2 --point-a 1 --point-b 2";
@@ -334,7 +334,7 @@ fn a_key_figure_that_was_not_evaluated_has_no_value_in_the_table() {
         TestDir::new().run_line("run disaster-recovery/backup-or-mirror --verbose").exits(0).out;
     let rows = out.split_once("RTO, delete\n").expect(&out).1.lines();
     // Only the even points have a backup to restore.
-    let is_blank: Vec<bool> = rows.take(4).map(|row| row.ends_with(" -")).collect();
+    let is_blank: Vec<bool> = rows.take(4).map(|row| row.ends_with(" no data")).collect();
     assert_eq!(is_blank, [true, false, true, false], "{out}");
 }
 
@@ -342,6 +342,7 @@ fn a_key_figure_that_was_not_evaluated_has_no_value_in_the_table() {
 fn a_matrix_shows_which_points_violate_a_property_and_what_they_contrast() {
     let dir = TestDir::new();
     let out = dir.run_line("run cassandra/cap --seeds 1..3").exits(0).out;
+    assert!(out.contains("Longest outage: the lowest is "), "a violation is not best: {out}");
     let marked = |protocol: &str| {
         let row = out.lines().find(|line| line.contains(protocol) && line.contains("2 passed"));
         row.unwrap().contains("(violates linearizable)")
@@ -352,7 +353,7 @@ fn a_matrix_shows_which_points_violate_a_property_and_what_they_contrast() {
         "is violated with <strong>cassandra</strong>, and holds with <strong>raft</strong>";
     assert!(page.contains(summary));
     let chart = |title: &str| page.find(&format!("{title} by protocol")).unwrap();
-    assert!(chart("Longest unavailability") < chart("p99 latency"));
+    assert!(chart("Longest outage") < chart("p99 latency"));
 }
 
 #[test]

@@ -5,6 +5,7 @@ mod cases;
 mod expectations;
 mod figures;
 mod generic;
+mod metrics;
 mod settings;
 mod stalls;
 mod support;

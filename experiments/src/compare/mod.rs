@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use rehearsal_scenarios::Loaded;
+use rehearsal_sim::plan::RunOptions;
 use rehearsal_sim::record::{Record, RunSummary};
 
 use crate::error::Failure;
@@ -17,6 +18,8 @@ pub use arrivals::Arrivals;
 
 /// The limit on runs. More would not fit in one report, or in memory.
 const MAX_RUNS: u64 = 100_000;
+/// The number of seeds for which a stream job records its output over time.
+const OUTPUT_SERIES_SEEDS: u64 = 20;
 
 /// `count` seeds from `first`, shifted down if the range would overflow.
 pub fn default_seeds(first: u64, count: u64) -> Range<u64> {
@@ -49,9 +52,15 @@ pub fn run<T: Send + 'static>(
     let work = |run| {
         let (loaded, seed) = (candidates[candidate(run)], seeds.start + run % count);
         let plan = exec::plan(loaded, seed)?;
-        exec::run(&loaded.entry, &plan, seed, &options.run_options()).map(|mut record| {
+        let has_output = loaded.entry.metrics.contains(&"latency_p99_ns");
+        let is_drawn = has_output && run % count < OUTPUT_SERIES_SEEDS;
+        let run_options = RunOptions { is_drawn, ..options.run_options() };
+        exec::run(&loaded.entry, &plan, seed, &run_options).map(|mut record| {
             if let Some(rate) = record.active_throughput(&plan) {
                 record.head.metrics.insert(Record::ACTIVE_THROUGHPUT.into(), rate);
+            }
+            if seed == seeds.start && !is_drawn {
+                record.head.store_definitions(&loaded.entry.metric_definitions());
             }
             extract(record)
         })

@@ -31,7 +31,7 @@ pub enum Direction {
 
 impl Paired {
     /// Compares the pairs `(a, b)`. Returns `None` if there are none.
-    pub(crate) fn of(pairs: &[(f64, f64)]) -> Option<Paired> {
+    pub fn of(pairs: &[(f64, f64)]) -> Option<Paired> {
         let count = u32::try_from(pairs.len()).ok().filter(|count| *count > 0)?;
         let n = f64::from(count);
         let differences: Vec<f64> = pairs.iter().map(|(a, b)| b - a).collect();

@@ -9,6 +9,7 @@ use rehearsal_sim::simulation::Digest;
 use serde::{Deserialize, Serialize};
 
 use super::column::{Band, Column, Distribution};
+use super::measured::{MeasuredColumns, defined_name, is_replaced};
 use super::pooled::PooledLatencies;
 use super::row::{MEASURES, Row, Unit};
 use super::summary::PlotData;
@@ -42,13 +43,21 @@ pub(super) struct Aggregate {
     mean_latency: Measured,
     measured: [Measured; MEASURES.len()],
     metrics: BTreeMap<String, Column>,
+    shown: MeasuredColumns,
 }
 
 /// The values of a measure, and the number of runs that have one.
 #[derive(Debug, Default)]
-struct Measured {
-    column: Column,
-    runs: u64,
+pub(super) struct Measured {
+    pub(super) column: Column,
+    pub(super) runs: u64,
+}
+
+impl Measured {
+    pub(super) fn add(&mut self, value: i64, seed: u64) {
+        self.column.add(value, seed);
+        self.runs += 1;
+    }
 }
 
 /// How often the runs of a sweep hit one coverage probe.
@@ -70,6 +79,7 @@ pub struct Hits {
 pub(super) struct Statistics {
     pub(super) measures: Vec<Band>,
     pub(super) metrics: Vec<Band>,
+    pub(super) measured: Vec<Band>,
     pub(super) probes: Vec<Hits>,
 }
 
@@ -77,6 +87,7 @@ impl Aggregate {
     /// Adds the row of the next seed.
     pub(super) fn add(&mut self, row: &Row) {
         let seed = row.seed;
+        self.shown.add(row, &self.metrics, self.runs);
         self.runs += 1;
         match row.verdict {
             RunVerdict::Pass => {}
@@ -107,8 +118,7 @@ impl Aggregate {
         let mean = (&mut self.mean_latency, row.latencies.mean());
         for (measured, number) in self.measured.iter_mut().zip(row.numbers).chain([mean]) {
             if let Some(number) = number {
-                measured.column.add(number, seed);
-                measured.runs += 1;
+                measured.add(number, seed);
             }
         }
         for (name, value) in &row.metrics {
@@ -144,20 +154,27 @@ impl Aggregate {
         keep(mean.column.distribution("mean_ns", Unit::Ns, mean.runs));
         let measures = MEASURES.iter().zip(std::mem::take(&mut self.measured));
         let measures = measures.map(|(measure, found)| {
-            keep(found.column.distribution(measure.name, measure.unit, found.runs))
+            let shown =
+                found.column.distribution(defined_name(measure.name), measure.unit, found.runs);
+            Band { name: measure.name.to_owned(), ..keep(shown) }
         });
         let measures = measures.collect();
         let metrics = std::mem::take(&mut self.metrics).into_iter();
         let metrics =
             metrics.map(|(name, column)| keep(column.distribution(&name, unit(&name), runs)));
-        let numbers = Statistics { measures, metrics: metrics.collect(), probes };
+        let metrics = metrics.collect();
+        let shown = std::mem::take(&mut self.shown).distributions();
+        let measured: Vec<Band> = shown.iter().map(|one| one.band.clone()).collect();
+        let all = &mut self.plot_data.distributions;
         // Move the probes to the end, because the HTML report lists the measures first.
-        self.plot_data.distributions.rotate_left(entry.probes.len());
-        numbers
+        all.rotate_left(entry.probes.len());
+        all.retain(|one| !is_replaced(&one.band.name, &measured));
+        all.splice(..0, shown);
+        Statistics { measures, metrics, measured, probes }
     }
 }
 
 /// Infers the unit of a metric from its name.
-fn unit(metric: &str) -> Unit {
+pub(super) fn unit(metric: &str) -> Unit {
     if is_span(metric) { Unit::Ns } else { Unit::Count }
 }

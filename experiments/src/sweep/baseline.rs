@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::path::Path;
 
 use rehearsal_scenarios::text::read_file;
+use rehearsal_sim::metrics::MetricDefinitions;
 use serde::Serialize;
 
 use super::column::Band;
@@ -40,6 +41,9 @@ pub struct BaselineDiff {
     pub changed_inconclusive: u64,
     /// The medians of the measures and metrics that have a value in both sweeps.
     pub medians: Vec<Median>,
+    /// The medians of [`Baseline::shown`].
+    #[serde(skip)]
+    pub shown: Vec<Median>,
 }
 
 /// The median of one measure in the baseline (`old`) and in this sweep (`new`).
@@ -150,7 +154,20 @@ pub(super) fn compare(old: &Baseline, new: &Baseline) -> BaselineDiff {
             .into_iter()
             .chain(medians(&old.metrics, &new.metrics, true))
             .collect(),
+        shown: shown_medians(old, new),
     }
+}
+
+fn shown_medians(old: &Baseline, new: &Baseline) -> Vec<Median> {
+    // An older version's baseline has no `measured`, so compare what both sweeps have.
+    let measured = if old.measured.is_empty() { &[][..] } else { &new.measured };
+    let sides = [old.shown(), new.replaced_by(measured)];
+    let mut all = medians(&sides[0], &sides[1], true);
+    all.retain(|Median { name, .. }| {
+        MetricDefinitions::measures().all(|measure| measure != name)
+            || sides.iter().all(|side| side.iter().any(|band| band.name == *name))
+    });
+    all
 }
 
 /// Pairs the medians of both sweeps by name. A name that one sweep lacks is skipped, unless
@@ -193,6 +210,7 @@ mod tests {
             most_seed: None,
         };
         Baseline {
+            measured: Vec::new(),
             scenario: own("s"),
             protocol: own("p"),
             version: own("1"),

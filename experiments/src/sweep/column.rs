@@ -6,7 +6,7 @@ use super::row::Unit;
 
 /// The values of one measure or metric. Zeros are not stored, because most metrics are zero in most
 /// runs.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Column {
     values: Vec<i64>,
     /// The largest nonzero value, and the first seed that produced it.

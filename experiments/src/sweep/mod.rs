@@ -7,6 +7,7 @@ mod build;
 mod campaign;
 mod column;
 mod journal;
+mod measured;
 mod merge;
 mod pooled;
 mod row;
@@ -38,7 +39,7 @@ pub use baseline::{BaselineDiff, Median, read_baseline};
 pub use column::{Band, Distribution};
 pub use journal::{JOURNAL, Journal, Reuse};
 pub use merge::{Coverage, Merge};
-pub use row::{LATENCIES, Unit};
+pub use row::Unit;
 pub use shard::Shard;
 pub use summary::{Baseline, Outcome, PlotData, Summary};
 
@@ -135,10 +136,8 @@ impl<'a> Sweep<'a> {
         let threads = runner.threads;
         let (mut aggregate, locations) = self.aggregate(runner)?;
         self.locations.extend(locations);
-        let host = Host::new(
-            u64::try_from(self.started.elapsed().as_nanos()).unwrap_or(u64::MAX),
-            threads,
-        );
+        let wall_ns = u64::try_from(self.started.elapsed().as_nanos()).unwrap_or(u64::MAX);
+        let host = Host::new(wall_ns, threads);
         let (first, end) = (config.seeds.start, config.seeds.start + aggregate.runs);
         let mut unexercised_seeds = std::mem::take(&mut aggregate.unexercised);
         if loaded.swarm.is_none() || aggregate.evidence.unexercised().is_some() {
@@ -171,6 +170,7 @@ impl<'a> Sweep<'a> {
             asked: (end != config.seeds.end).then_some([first, config.seeds.end]),
             measures: numbers.measures,
             metrics: numbers.metrics,
+            measured: numbers.measured,
             digests: aggregate.digests.iter().map(|digest| format!("{digest:016x}")).collect(),
             failed_seeds: std::mem::take(&mut aggregate.failed),
             inconclusive_seeds: std::mem::take(&mut aggregate.inconclusive),
@@ -200,6 +200,7 @@ impl<'a> Sweep<'a> {
             failures,
             against: old.map(|old| baseline::compare(old, &facts)),
             host,
+            definitions: loaded.entry.metric_definitions(),
             plot_data: aggregate.plot_data,
             facts,
         })

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use rehearsal_sim::metrics::Histogram;
-use rehearsal_sim::record::{RunSummary, RunVerdict, Series};
+use rehearsal_sim::record::{Record, RunSummary, RunVerdict, Series};
 use serde::{Deserialize, Serialize};
 
 use super::pooled::PooledLatencies;
@@ -29,10 +29,6 @@ pub enum Unit {
     /// Thousandths of an operation per second, so that rates are integers and compare exactly.
     MilliPerS,
 }
-
-/// The number of latency measures at the start of `MEASURES`. A run without a successful operation
-/// has no value for them.
-pub const LATENCIES: usize = 5;
 
 pub(super) const MEASURES: [Measure; 14] = [
     Measure { name: "p50_ns", unit: Unit::Ns, of: |head| latency(head, head.latency_ns.p50) },
@@ -84,9 +80,14 @@ fn latency(head: &RunSummary, ns: u64) -> Option<i64> {
     count(ns).filter(|_| head.latency_ns.count > 0)
 }
 
-#[allow(clippy::cast_possible_truncation, reason = "a rate is a small positive number")]
 fn throughput(head: &RunSummary) -> Option<i64> {
-    Some((head.throughput_per_s * 1000.0).round() as i64)
+    Some(integer("ok_per_s", head.throughput_per_s))
+}
+
+/// Converts a measure to an integer, which for a rate is in thousandths.
+#[allow(clippy::cast_possible_truncation, reason = "measures fit in 63 bits")]
+fn integer(name: &str, value: f64) -> i64 {
+    (if name.ends_with("_per_s") { value * 1000.0 } else { value }).round() as i64
 }
 
 /// The results of one run.
@@ -106,6 +107,12 @@ pub(super) struct Row {
     pub(super) numbers: [Option<i64>; MEASURES.len()],
     /// The nonzero metrics, except those that are also measures.
     pub(super) metrics: BTreeMap<String, i64>,
+    /// The metrics that have no data.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) no_data: Vec<String>,
+    /// The measures of the run's work.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    work: Vec<(String, i64)>,
     /// The number of items that each check examined.
     #[serde(default)]
     pub(super) evidence: Totals,
@@ -124,6 +131,18 @@ pub(super) struct Row {
 }
 
 impl Row {
+    /// The measures of the run's work. The journals of versions up to 0.1.2 have only throughput.
+    pub(super) fn work(&self) -> impl Iterator<Item = (&str, i64)> {
+        let stored_throughput = || {
+            let whole = self.numbers[MEASURES.iter().position(|one| one.name == "throughput")?];
+            let active = self.metrics.get(Record::ACTIVE_THROUGHPUT).copied();
+            Some(("active_ok_per_s", active.or(whole)?))
+        };
+        let is_old = self.work.is_empty() && self.no_data.is_empty();
+        let work = self.work.iter().map(|(name, value)| (name.as_str(), *value));
+        work.chain(is_old.then(stored_throughput).flatten())
+    }
+
     pub(super) fn of(
         head: RunSummary,
         latencies: &Histogram,
@@ -132,6 +151,7 @@ impl Row {
     ) -> Row {
         let counted = head.counters().filter(|(_, value)| *value != 0);
         let counted = counted.filter(|(name, _)| !METRICS_IN_MEASURES.contains(name));
+        let work = head.work_measures().into_iter();
         Row {
             seed: head.seed,
             verdict: head.verdict,
@@ -140,6 +160,8 @@ impl Row {
             digest: head.digest.clone(),
             numbers: MEASURES.map(|measure| (measure.of)(&head)),
             metrics: counted.map(|(name, value)| (name.to_owned(), value)).collect(),
+            no_data: head.metrics_without_data().into_iter().map(str::to_owned).collect(),
+            work: work.map(|(name, value)| (name.to_owned(), integer(name, value))).collect(),
             evidence: Totals::of(&head),
             latencies: PooledLatencies::of(latencies, &head.latency_ns),
             key_figures: head

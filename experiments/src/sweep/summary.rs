@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::record::{Latency, RunSummary, RunVerdict};
 use serde::{Deserialize, Serialize};
 
@@ -46,6 +47,8 @@ pub struct Summary {
     /// The machine-dependent fields.
     pub host: Host,
     #[serde(skip)]
+    pub definitions: MetricDefinitions,
+    #[serde(skip)]
     pub plot_data: PlotData,
 }
 
@@ -77,7 +80,11 @@ pub struct Baseline {
     /// The requested seed range, if `--fail-fast` stopped the sweep before its end.
     pub asked: Option<[u64; 2]>,
     pub measures: Vec<Band>,
+    /// A run without data counts as zero.
     pub metrics: Vec<Band>,
+    /// The measures of the work, and each metric for which some run has no data, over the other runs.
+    #[serde(default)]
+    pub measured: Vec<Band>,
     pub failed_seeds: Vec<u64>,
     pub inconclusive_seeds: Vec<u64>,
     /// The digest of each run, in seed order.

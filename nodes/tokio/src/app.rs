@@ -22,6 +22,8 @@ pub trait App: 'static {
     const ROLES: &'static [&'static str] = &[];
     /// The counters of [`Node::count`] that scenarios may use in `[[expect]]`.
     const METRICS: &'static [&'static str] = &[];
+    /// One line per counter, `name | label | meaning`, for reports and `list metrics`.
+    const METRIC_DEFINITIONS: &'static str = "";
     /// Whether tasks sometimes yield at an `.await` that is ready, which varies their order by seed.
     const PREEMPT: bool = true;
     /// How many polls and ready `.await`s a node may have in a row. More are a violation.

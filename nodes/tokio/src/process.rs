@@ -213,6 +213,11 @@ impl<A: App> Protocol for Process<A> {
             run.job(if has_finished { JobStatus::Finished } else { JobStatus::Unfinished });
         }
     }
+
+    fn define_metrics(metrics: &mut rehearsal_sim::metrics::MetricDefinitions) {
+        metrics.add(include_str!("metrics.txt"));
+        metrics.add(A::METRIC_DEFINITIONS);
+    }
 }
 
 impl<A: App> Process<A> {

@@ -33,6 +33,10 @@ use crate::events::consensus::Voter;
 use crate::session::Session;
 use crate::state_machine::{Machine, OperationOf, ReplyOf};
 
+/// The definitions of the client's metrics. Not a stable API.
+#[doc(hidden)]
+pub const METRICS: &str = include_str!("leader_client.txt");
+
 /// A protocol whose clients find the leader through a [`LeaderClient`].
 pub trait LeaderBased<M: Machine>: Protocol<Service = M::Service> {
     /// The role of the servers.

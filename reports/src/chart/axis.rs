@@ -1,7 +1,11 @@
 //! Axes: scales, ticks, labels and titles.
 
+use rehearsal_sim::metrics::NO_DATA;
+
 use super::Quantity;
 use crate::format;
+
+const RATIO: &str = "ratio";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Scale {
@@ -77,6 +81,30 @@ impl Axis {
         let every = if last - first > 9 { 3 * ((last - first) / 24 + 1) } else { 1 };
         let ticks = (first..=last).filter(|index| index % every == 0).map(mark).collect();
         Axis { quantity, lo: mark(first), hi: mark(last), displayed, scale: Scale::Log, ticks }
+    }
+
+    /// An axis for positive ratios that includes 1. It is logarithmic, unless all are close to 1.
+    pub(crate) fn ratio(name: &str, values: &[f64]) -> Axis {
+        let quantity = Quantity::new(name, RATIO);
+        match extent(values.iter().copied().chain([1.0])).unwrap_or([1.0; 2]) {
+            [lo, hi] if hi >= 3.0 * lo => Axis::log(quantity, lo, hi),
+            ends => Axis::linear(quantity, &ends, 6.0),
+        }
+    }
+
+    /// The value at which bars start.
+    pub(super) fn origin(&self) -> f64 {
+        if self.quantity.unit == RATIO { 1.0 } else { 0.0 }
+    }
+
+    /// Formats the value of a bar.
+    pub(super) fn format(&self, value: f64) -> String {
+        match self.quantity.unit == RATIO {
+            _ if value.is_nan() => NO_DATA.to_owned(),
+            true if value < 0.1 => format!("×1/{}", format::rate(1.0 / value)),
+            true => format!("×{}", format::rate(value)),
+            false => self.quantity.format(value),
+        }
     }
 
     /// Simulated time from 0 to exactly `end_ns`.

@@ -47,21 +47,24 @@ pub(crate) fn draw(category: &str, axis: &Axis, bars: &[Bar], range: Option<[&st
     let area = Area { left, right, top: TOP, bottom: TOP + total };
     let canvas = Canvas { x: axis, y: &Axis::bare(total), area };
     let (mut shapes, mut labels, mut top) = (Vec::new(), Vec::new(), TOP);
+    let origin = axis.origin();
     for bar in bars {
         let middle = top + row_height(bar) / 2.0;
         let (y, half) = (area.bottom - middle, pitch * 0.32);
-        shapes.push(canvas.bar([(0.0, y - half), (bar.value, y + half)], 0.0, bar.color));
+        if !bar.value.is_nan() {
+            shapes.push(canvas.bar([(origin, y - half), (bar.value, y + half)], 0.0, bar.color));
+        }
         if let Some([low, high]) = bar.range {
             shapes.push(canvas.line(&[(low, y), (high, y)], Pen::solid(INK, 2.0)));
         }
         let mut label_top = middle - label_height(bar) / 2.0;
         labels.push(html! {
             (paragraph(left - 10.0, &mut label_top, MAX_LABEL_WIDTH, FONT, "end", &bar.label))
-            (text((right + 10.0, middle + 5.0), FONT, "start", &axis.quantity.format(bar.value)))
+            (text((right + 10.0, middle + 5.0), FONT, "start", &axis.format(bar.value)))
         });
         top += row_height(bar);
     }
-    shapes.push(canvas.line(&[(0.0, 0.0), (0.0, total)], Pen::THIN));
+    shapes.push(canvas.line(&[(origin, 0.0), (origin, total)], Pen::THIN));
     let (axes, height) = canvas.axes();
     let shapes = layer(&html! { @for shape in shapes { (shape) } });
     let body = html! { (axes) (shapes) @for label in labels { (label) } };

@@ -1,6 +1,6 @@
 //! A plotted quantity: its name and unit, for axis titles and CSV headings.
 
-use rehearsal_sim::metrics::is_span;
+use rehearsal_sim::metrics::{MetricDefinition, is_span};
 
 use super::table::Cell;
 use crate::comparison::{Unit, format_value};
@@ -27,7 +27,17 @@ impl Quantity {
         Quantity { scale: 1e9, ..Quantity::new("Simulated time", "s") }
     }
 
-    /// The quantity of a metric. The unit is inferred from the metric's name.
+    /// The quantity of a metric's [scaled](MetricDefinition::scaled) values.
+    pub(crate) fn of(metric: &MetricDefinition) -> Quantity {
+        let name = capitalize(&metric.label);
+        match metric.unit.as_str() {
+            _ if metric.is_duration() => Quantity::duration(&name),
+            "thousandths" => Quantity::new(&name, ""),
+            unit => Quantity::new(&name, unit),
+        }
+    }
+
+    /// The quantity of a time series. The unit is inferred from its name.
     pub(crate) fn metric(metric: &str, label: &str) -> Quantity {
         let units = [("ms", "ms"), ("milli", "thousandths"), ("bytes", "bytes")];
         let unit = units.iter().find(|(word, _)| metric.split('_').any(|part| part == *word));

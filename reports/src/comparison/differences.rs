@@ -5,12 +5,11 @@ use maud::{Markup, html};
 use super::measure::{MEASURES, Unit, format_value};
 use crate::chart::axis::Axis;
 use crate::chart::bars::{self, Bar};
-use crate::chart::{BLUE, Figure, GREY, Quantity};
+use crate::chart::table::{Cell, Table};
+use crate::chart::{BLUE, Figure, GREY};
 use crate::format;
+use crate::grid::Grid;
 use crate::page::parts::scrollable;
-
-/// The largest change, in percent, that the axis shows. Longer bars are clipped.
-const MAX_CHANGE: f64 = 200.0;
 
 /// The paired difference in one measure between candidates A and B.
 #[derive(Clone, Debug, PartialEq)]
@@ -77,7 +76,13 @@ impl Verdict {
 }
 
 impl Difference {
-    fn is_significant(&self) -> bool {
+    /// The name under which the measure is defined. Not a stable API.
+    #[doc(hidden)]
+    pub fn key(&self) -> &str {
+        MEASURES.iter().find(|one| one.name == self.name).map_or(&self.name, |one| one.key)
+    }
+
+    pub(super) fn is_significant(&self) -> bool {
         matches!(self.verdict, Verdict::Higher | Verdict::Lower)
     }
 
@@ -87,65 +92,78 @@ impl Difference {
     }
 }
 
-/// Plots the relative changes, omitting the measures that are equal for every seed.
-pub(super) fn figure(
-    differences: &[Difference],
-    key_figures: &[(String, String)],
-) -> Option<Figure> {
-    let is_main = |one: &Difference| {
-        MEASURES.iter().any(|measure| measure.name == one.name)
-            || key_figures.iter().any(|(metric, _)| *metric == one.name)
-    };
+/// Plots the ratios of B to A, omitting the measures that are equal for every seed.
+pub(super) fn figure(differences: &[Difference], grid: &Grid<'_>) -> Option<Figure> {
+    let leading = grid.leading();
     let bar = |one: &Difference| {
         let interval = one.interval.filter(|_| one.verdict != Verdict::Same)?;
-        let percent = |difference| Some(100.0 * one.relative(difference)?);
-        Some(Bar {
-            range: Some([percent(interval.low)?, percent(interval.high)?]),
-            color: if one.verdict == Verdict::NotDistinguishable { GREY } else { BLUE },
-            ..Bar::new(&one.name, percent(one.mean)?)
+        let ratio = |difference| 1.0 + difference / one.mean_a;
+        (one.mean_a > 0.0 && one.mean_b > 0.0).then(|| Bar {
+            range: Some([ratio(interval.low), ratio(interval.high)]),
+            color: if one.is_significant() { BLUE } else { GREY },
+            ..Bar::new(&grid.quantity(one.key()).name, ratio(one.mean))
         })
     };
     let all: Vec<Bar> = differences.iter().filter_map(bar).collect();
     all.first()?;
-    let mut caption = "Mean difference between runs with the same seed; lines show the 99\u{a0}% \
+    let mut caption = "Ratio of the means over the same seeds; lines show the 99\u{a0}% \
                        confidence interval. About one measure in 100 is significant by chance."
         .to_owned();
-    let mut bars: Vec<Bar> = differences
-        .iter()
-        .filter(|one| is_main(one) || one.is_significant())
-        .filter_map(bar)
-        .collect();
+    let main =
+        differences.iter().filter(|one| leading.contains(&one.key()) || one.is_significant());
+    let mut bars: Vec<Bar> = main.filter_map(bar).collect();
     if bars.is_empty() {
-        bars.extend(differences.iter().filter_map(bar));
+        bars = all;
+    } else if bars.len() < all.len() {
+        let (shown, all) = (bars.len(), all.len());
+        caption += &format!(" The main and the significant measures are shown: {shown} of {all}.");
     }
-    if bars.len() < all.len() {
-        caption += &format!(
-            " The main and the significant measures are shown: {} of {}.",
-            bars.len(),
-            all.len()
-        );
+    let no_ratio = differences.iter().filter(|one| one.is_significant() && bar(one).is_none());
+    let no_ratio: Vec<String> = no_ratio.map(|one| grid.definitions.get(one.key()).label).collect();
+    if !no_ratio.is_empty() {
+        caption += &format!(" Significant, but zero on one side: {}.", no_ratio.join(", "));
     }
-    let from_zero = differences.iter().filter(|one| one.is_significant() && one.mean_a == 0.0);
-    let from_zero: Vec<&str> = from_zero.map(|one| one.name.as_str()).collect();
-    if !from_zero.is_empty() {
-        caption += &format!(" Significant, but zero in A: {}.", from_zero.join(", "));
+    let ends = bars.iter().flat_map(|bar| bar.range.into_iter().flatten().chain([bar.value]));
+    let (mut ends, below_zero): (Vec<f64>, Vec<f64>) = ends.partition(|end| *end > 0.0);
+    if !below_zero.is_empty() {
+        caption += " An interval that reaches the left edge includes zero.";
+        ends.push(ends.iter().copied().fold(1.0, f64::min) / 2.0);
     }
-    let ends = bars.iter().filter_map(|bar| bar.range).flatten();
-    let ends: Vec<f64> = ends.map(|end| end.clamp(-MAX_CHANGE, MAX_CHANGE)).collect();
-    if ends.iter().any(|end| end.abs() == MAX_CHANGE) {
-        caption += " Bars are cut off at the ends of the axis.";
-    }
-    let axis = Axis::from_zero(Quantity::new("Change from A to B", "%"), &ends);
-    let draw =
-        |bars: &[Bar]| bars::draw("Measure", &axis, bars, Some(["Lower bound", "Upper bound"]));
-    let mut chart = draw(&bars);
-    chart.table = draw(&all).table;
+    let mut chart = bars::draw("Measure", &Axis::ratio("B relative to A", &ends), &bars, None);
+    chart.table = export(differences, grid);
     chart.legend.add_color("significant", BLUE);
     chart.legend.add_color("not significant", GREY);
     Some(chart.titled("Change from A to B", &caption))
 }
 
-pub(super) fn table(differences: &[Difference]) -> Markup {
+/// Every change, in percent and as a ratio.
+fn export(differences: &[Difference], grid: &Grid<'_>) -> Table {
+    let row = |one: &Difference| {
+        let Interval { low, high } = one.interval.filter(|_| one.verdict != Verdict::Same)?;
+        let percent = |difference| Some(Cell::Number(100.0 * one.relative(difference)?));
+        let ratio = Cell::Number(one.mean_b / one.mean_a);
+        let label = Cell::Text(grid.definitions.get(one.key()).label);
+        Some(vec![
+            one.name.as_str().into(),
+            percent(one.mean)?,
+            percent(low)?,
+            percent(high)?,
+            ratio,
+            label,
+        ])
+    };
+    let headings = [
+        "Measure",
+        "Change from A to B (%)",
+        "Lower bound (%)",
+        "Upper bound (%)",
+        "B relative to A (ratio)",
+        "Label",
+    ];
+    Table { rows: differences.iter().filter_map(row).collect(), ..Table::new(&headings) }
+}
+
+pub(super) fn table(differences: &[Difference], grid: &Grid<'_>) -> Markup {
     let headings = html! {
         th scope="col" { "Measure" }
         @for name in ["Mean of A", "Mean of B", "B − A", "99 % interval", "Change", "Pairs"] {
@@ -153,7 +171,7 @@ pub(super) fn table(differences: &[Difference]) -> Markup {
         }
         th scope="col" { "B is" }
     };
-    let rows = html! { @for difference in differences { (row(difference)) } };
+    let rows = html! { @for difference in differences { (row(difference, grid)) } };
     html! {
         @if !differences.is_empty() {
             section id="differences" {
@@ -164,12 +182,13 @@ pub(super) fn table(differences: &[Difference]) -> Markup {
     }
 }
 
-fn row(one: &Difference) -> Markup {
+fn row(one: &Difference, grid: &Grid<'_>) -> Markup {
+    let metric = grid.definitions.get(one.key());
     let is_significant = one.is_significant();
     let number = |number: f64| format_value(one.unit, number);
     html! {
         tr {
-            th scope="row" { (one.name) }
+            th scope="row" title=(format::tooltip(&metric)) { (format::capitalize(&metric.heading())) }
             td class="number" { (number(one.mean_a)) }
             td class="number" { (number(one.mean_b)) }
             td class="number" { (number(one.mean)) }

@@ -1,6 +1,7 @@
 //! The standard measures of a run, and their distribution over seeds.
 
 use rehearsal_core::sort::CompactSort;
+use rehearsal_sim::metrics::MetricDefinition;
 use rehearsal_sim::record::RunSummary;
 
 use crate::chart::axis::real;
@@ -32,7 +33,19 @@ pub enum Unit {
     Count,
 }
 
-/// All measures, in the order in which tables list them.
+impl Unit {
+    /// The unit of a metric's scaled values. Not a stable API.
+    #[doc(hidden)]
+    pub fn of(metric: &MetricDefinition) -> Unit {
+        match metric.unit.ends_with("/s") {
+            _ if metric.is_duration() => Unit::Span,
+            true => Unit::Rate,
+            false => Unit::Count,
+        }
+    }
+}
+
+/// The measures of operations in the JSON output of matrices and comparisons.
 pub const MEASURES: &[Measure] = &[
     Measure {
         key: "ok_per_s",
@@ -106,6 +119,12 @@ impl Spread {
     /// Returns `point` with the median as its y value, and p5 to p95 as its range.
     pub(crate) fn at(&self, point: Point) -> Point {
         Point { y: self.median, range: Some([self.p5, self.p95]), flagged: false, ..point }
+    }
+
+    /// Converts stored values for display.
+    pub(crate) fn scaled(self, metric: &MetricDefinition) -> Spread {
+        let [p5, median, p95] = [self.p5, self.median, self.p95].map(|value| metric.scaled(value));
+        Spread { p5, median, p95 }
     }
 
     /// Computes the percentiles, or returns `None` if there are no numbers.

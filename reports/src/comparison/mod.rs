@@ -1,16 +1,18 @@
 //! The page for variants of a scenario that ran with the same seeds: the points of a matrix, or
 //! two candidates.
 
+mod answer;
 mod differences;
 mod measure;
 mod overlay;
 mod page;
 mod tables;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::record::{CurvePoint, FaultBand, Record, RunSummary, RunVerdict, Series};
 
 use crate::grid::{Grid, GridPoint, Load};
@@ -117,6 +119,20 @@ impl TimeSeries {
             curve: record.latency_curve.clone(),
         }
     }
+
+    /// Extracts a job's output, which the page then plots instead of operations. Not a stable API.
+    #[doc(hidden)]
+    pub fn of_output(record: &Record) -> Option<TimeSeries> {
+        Some(TimeSeries {
+            series: record.output_series()?,
+            curve: Vec::new(),
+            ..TimeSeries::of(record)
+        })
+    }
+
+    fn is_output(&self) -> bool {
+        self.series.called.is_empty() && !self.series.ok.is_empty()
+    }
 }
 
 /// A run that did not pass.
@@ -153,21 +169,29 @@ impl Variant {
         values.get(values.len().saturating_sub(1) / 2).copied()
     }
 
-    fn grid_point(&self) -> GridPoint<'_> {
-        let (mut names, mut spreads) = (BTreeSet::new(), BTreeMap::new());
-        names.extend(self.heads.iter().flat_map(RunSummary::counters).map(|(name, _)| name));
-        for name in names {
-            let values = self.heads.iter().filter_map(|head| head.evaluated_metric(name));
-            spreads.extend(Spread::of(values.map(|value| *value as f64)).map(|all| (name, all)));
+    /// The percentiles of each measure and metric in its stored unit, over the runs that have data.
+    /// Not a stable API.
+    #[doc(hidden)]
+    pub fn spreads(&self) -> BTreeMap<&str, Spread> {
+        let mut columns: BTreeMap<&str, Vec<f64>> = BTreeMap::new();
+        for (name, value) in self.heads.iter().flat_map(RunSummary::values) {
+            columns.entry(name).or_default().push(value);
         }
-        spreads.extend(MEASURES.iter().filter_map(|one| Some((one.key, self.spread(one)?))));
+        let mut spreads = BTreeMap::new();
+        spreads
+            .extend(columns.into_iter().filter_map(|(name, all)| Some((name, Spread::of(all)?))));
+        spreads
+    }
+
+    fn grid_point(&self) -> GridPoint<'_> {
         let [offered, succeeded] =
             [0, 1].map(|at| self.courses.iter().map(|run| run.series.steady_state()[at]).sum());
         let has_failures = self.courses.iter().any(|run| !run.faults.is_empty())
-            || self
-                .heads
-                .iter()
-                .any(|run| run.operations.failed > 0 || run.messages.dropped.total() > 0);
+            || self.heads.iter().any(|run| {
+                run.operations.failed > 0
+                    || (self.courses.is_empty() && run.metrics.get("crashes") > Some(&0))
+                    || run.messages.dropped.total() > 0
+            });
         let mut outcomes = Outcomes::default();
         self.heads.iter().for_each(|head| outcomes.add_run(head));
         GridPoint {
@@ -182,10 +206,9 @@ impl Variant {
                 .flat_map(|run| &run.violations)
                 .map(|one| &*one.property)
                 .collect(),
-            spreads,
+            spreads: self.spreads(),
             load: Load { offered, succeeded, has_failures },
         }
-        .normalized()
     }
 }
 
@@ -204,9 +227,36 @@ impl Comparison {
         all
     }
 
+    /// The definitions that the first run of each variant stores. Not a stable API.
+    #[doc(hidden)]
+    pub fn definitions(&self) -> MetricDefinitions {
+        let mut all = MetricDefinitions::default();
+        let heads = self.variants.iter().filter_map(|variant| variant.heads.first());
+        heads.for_each(|head| all.merge(head.definitions()));
+        self.key_figures().iter().for_each(|(name, label)| all.set_label(name, label));
+        all
+    }
+
+    /// The measures of the work, then the key figures. Not a stable API.
+    #[doc(hidden)]
+    pub fn leading(&self) -> Vec<String> {
+        self.grid().leading().into_iter().map(str::to_owned).collect()
+    }
+
+    /// The result in a sentence. Not a stable API.
+    #[doc(hidden)]
+    pub fn answer(&self) -> String {
+        self.answer_from(&self.grid())
+    }
+
+    fn answer_from(&self, grid: &Grid<'_>) -> String {
+        if self.axes.is_empty() { answer::sentence(&self.differences, grid) } else { grid.answer() }
+    }
+
     fn grid(&self) -> Grid<'_> {
         let points = self.variants.iter().map(Variant::grid_point).collect();
-        Grid { axes: &self.axes, theory: &self.theory, points, key_figures: self.key_figures() }
+        let (key_figures, definitions) = (self.key_figures(), self.definitions());
+        Grid { axes: &self.axes, theory: &self.theory, points, key_figures, definitions }.scaled()
     }
 }
 

@@ -28,16 +28,17 @@ pub fn comparison(comparison: &Comparison) -> String {
             protocols.push(&variant.protocol);
         }
     }
-    let facts: [(&str, &str); 4] = [
-        ("scenario", scenario),
-        ("protocol", &protocols.join(", ")),
-        (if grid.axes.is_empty() { "candidates" } else { "points" }, &variants.len().to_string()),
-        ("seeds", &format!("{first} to {}", end.saturating_sub(1))),
-    ];
+    let (protocols, points) = (protocols.join(", "), variants.len().to_string());
+    let seeds = format!("{first} to {}", end.saturating_sub(1));
+    let mut facts: Vec<(&str, &str)> = match grid.axes {
+        [] => variants.iter().map(|one| (&*one.label, &*one.name)).collect(),
+        _ => vec![("scenario", scenario), ("points", &points)],
+    };
+    facts.extend([("protocol", &*protocols), ("seeds", &*seeds)]);
     let cards: Vec<Markup> = variants.iter().flat_map(failure_cards).take(MAX_FAILURES).collect();
     let body = html! {
         main {
-            (outcomes.header(title, &facts))
+            (outcomes.header(title, &facts, &comparison.answer_from(&grid)))
             (grid.failing_points())
             (grid.violating_points())
             @for warning in &comparison.warnings { p class="note" { (warning) } }
@@ -45,10 +46,10 @@ pub fn comparison(comparison: &Comparison) -> String {
             (outcomes.failures(&cards, &html! {}))
             (grid.table())
             @for note in &comparison.notes { p class="nothing" { (note) } }
-            (differences::table(&comparison.differences))
+            (differences::table(&comparison.differences, &grid))
             (outcomes.evidence_table())
             (section("details", &detailed))
-            (tables::metrics(comparison))
+            (tables::metrics(&grid))
             (footer(comparison))
         }
     };
@@ -67,7 +68,7 @@ fn figures(comparison: &Comparison, grid: &Grid<'_>) -> [Vec<Figure>; 2] {
     if !comparison.axes.is_empty() && !summary.is_empty() {
         return [summary, overlays];
     }
-    overlays.extend(differences::figure(&comparison.differences, &grid.key_figures));
+    overlays.splice(..0, differences::figure(&comparison.differences, grid));
     if overlays.is_empty() { [summary, overlays] } else { [overlays, summary] }
 }
 

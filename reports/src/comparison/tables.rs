@@ -3,35 +3,39 @@
 use std::collections::BTreeSet;
 
 use maud::{Markup, html};
+use rehearsal_sim::metrics::{MetricDefinitions, NO_DATA};
 
-use super::Comparison;
-use crate::format::metric;
+use crate::format::{capitalize, scaled, tooltip};
+use crate::grid::Grid;
 use crate::page::parts::scrollable;
 
 /// The table is omitted if there are more variants than this.
 const MAX_COLUMNS: usize = 8;
 
-pub(super) fn metrics(comparison: &Comparison) -> Markup {
-    let variants = &comparison.variants;
-    let counters = variants.iter().flat_map(|one| &one.heads).flat_map(|head| head.counters());
-    let mut names = BTreeSet::new();
-    names.extend(counters.filter(|(_, value)| *value != 0).map(|(name, _)| name));
+pub(super) fn metrics(grid: &Grid<'_>) -> Markup {
+    let variants = &grid.points;
+    let mut names = BTreeSet::<&str>::new();
+    names.extend(variants.iter().flat_map(|one| one.spreads.keys()));
+    names.retain(|name| {
+        grid.is_nonzero(name) && MetricDefinitions::measures().all(|one| one != *name)
+    });
     if names.is_empty() || variants.len() > MAX_COLUMNS {
         return html! {};
     }
     let headings = html! {
         th scope="col" { "Median over seeds" }
         @for variant in variants {
-            th scope="col" class="number" { @if !comparison.axes.is_empty() { "Point " } (variant.label) }
+            th scope="col" class="number" { @if !grid.axes.is_empty() { "Point " } (variant.label) }
         }
     };
     let rows = html! {
         @for name in names {
+            @let metric = grid.definitions.get(name);
             tr {
-                th scope="row" { (name) }
+                th scope="row" title=(tooltip(&metric)) { (capitalize(&metric.label)) }
                 @for variant in variants {
-                    @let median = variant.median(name).map(|median| metric(name, median));
-                    td class="number" { (median.as_deref().unwrap_or("–")) }
+                    @let median = variant.spreads.get(name).map(|all| scaled(&metric, all.median));
+                    td class="number" { (median.as_deref().unwrap_or(NO_DATA)) }
                 }
             }
         }

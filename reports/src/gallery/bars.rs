@@ -26,7 +26,7 @@ pub(super) fn draw(number: &Measurement) -> Option<String> {
     let mut y = 24.0;
     let mut rows = Vec::new();
     for (value, share) in values.iter().zip(shares(number)) {
-        let length = (room * share).max(1.5);
+        let length = value.number.map_or(0.0, |_| (room * share).max(1.5));
         rows.push(html! {
             text class="of" x=(px(left - 8.0)) y=(px(y + 15.0)) text-anchor="end" {
                 (fit(&value.of, MAX_LABEL_WIDTH, FONT).unwrap_or_default())

@@ -10,14 +10,14 @@ mod intro;
 mod page;
 
 use maud::{Markup, PreEscaped, html};
-use rehearsal_sim::metrics::is_span;
+use rehearsal_sim::metrics::{MetricDefinitions, NO_DATA};
 use rehearsal_sim::record::RunSummary;
 
 pub use diagram::diagram;
 pub use intro::{Intro, with_intro};
 pub use page::index;
 
-use crate::comparison::{MEASURES, Spread, Unit};
+use crate::comparison::{Spread, Unit};
 
 /// The content of the index page, including the results of all runs.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -136,21 +136,22 @@ impl Value {
     /// `elections`, and labels it with `of`. Returns `None` if `key` is neither a measure nor a
     /// metric of these runs.
     pub fn of(of: &str, key: &str, heads: &[RunSummary]) -> Option<Value> {
-        if let Some(measure) = MEASURES.iter().find(|measure| measure.key == key) {
-            let spread = Spread::of(heads.iter().filter_map(measure.of));
-            let number = spread.map(|spread| spread.median);
-            return Some(Value { of: of.to_owned(), number, unit: measure.unit });
-        }
-        #[expect(clippy::cast_precision_loss, reason = "only three digits are displayed")]
-        let metric = |head: &RunSummary| head.metrics.get(key).map(|value| *value as f64);
-        let spread = Spread::of(heads.iter().filter_map(metric))?;
-        let unit = if is_span(key) { Unit::Span } else { Unit::Count };
-        Some(Value { of: of.to_owned(), number: Some(spread.median), unit })
+        let key = crate::grid::shown_key(key);
+        let is_known = MetricDefinitions::measures().any(|measure| measure == key)
+            || heads.iter().any(|head| head.metrics.contains_key(key));
+        let metric = heads.first().map(RunSummary::definitions).unwrap_or_default().get(key);
+        let value = |head: &RunSummary| match key {
+            crate::grid::THROUGHPUT => head.work().map(|work| work.throughput_per_s),
+            _ => head.values().get(key).copied(),
+        };
+        let number =
+            Spread::of(heads.iter().filter_map(value)).map(|all| metric.scaled(all.median));
+        is_known.then(|| Value { of: of.to_owned(), number, unit: Unit::of(&metric) })
     }
 
     fn format(&self) -> String {
         self.number.map_or_else(
-            || "–".to_owned(),
+            || NO_DATA.to_owned(),
             |number| crate::comparison::format_value(self.unit, number),
         )
     }

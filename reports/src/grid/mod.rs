@@ -3,6 +3,7 @@
 //! A *measure* is a quantity that every protocol has, such as p99 latency. A *metric* is a counter
 //! of the engine or the protocol, and a *key figure* is a metric that the protocol highlights.
 
+mod answer;
 mod failures;
 mod layout;
 mod overload;
@@ -11,30 +12,23 @@ mod table;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rehearsal_sim::record::Record;
+use rehearsal_sim::metrics::MetricDefinitions;
 
 pub(crate) use self::overload::Load;
 use crate::chart::Quantity;
 use crate::comparison::{Axis, Spread, Theory};
 use crate::page::outcomes::Outcomes;
 
-pub(crate) const THROUGHPUT: &str = "ok_per_s";
+pub(crate) const THROUGHPUT: &str = "active_ok_per_s";
+pub(crate) const OUTPUT: &str = "output_per_s";
+pub(crate) const OUTAGES: [&str; 2] = ["unavailable_ns", "output_outage_ns"];
 pub(crate) const LATENCIES: [&str; 3] = ["p99_ns", "mean_ns", "p50_ns"];
 /// The end-to-end latency metrics of a stream job.
 pub(crate) const END_TO_END: [&str; 2] = ["latency_p50_ns", "latency_p99_ns"];
-/// The key and name of each measure that every protocol has.
-const STANDARD: [(&str, &str); 10] = [
-    (THROUGHPUT, "Throughput"),
-    ("p50_ns", "p50 latency"),
-    ("mean_ns", "Mean latency"),
-    ("p90_ns", "p90 latency"),
-    ("p99_ns", "p99 latency"),
-    ("p999_ns", "p99.9 latency"),
-    ("max_ns", "Maximum latency"),
-    ("unavailable_ns", "Longest unavailability"),
-    ("failed", "Failed operations"),
-    ("unknown", "Unfinished operations"),
-];
+/// The main measures of client operations, and of a job's output.
+const OF_OPERATIONS: &[&str] = &[THROUGHPUT, "p50_ns", "p99_ns", OUTAGES[0], "failed"];
+const OF_OUTPUT: &[&str] =
+    &[OUTPUT, END_TO_END[0], END_TO_END[1], "recovery_ns", OUTAGES[1], "unrecovered"];
 /// Maximum number of metrics shown in place of latency and throughput.
 const MAX_METRICS: usize = 8;
 
@@ -45,6 +39,7 @@ pub(crate) struct Grid<'a> {
     pub(crate) points: Vec<GridPoint<'a>>,
     /// The name and label of each metric that the protocol highlights.
     pub(crate) key_figures: Vec<(String, String)>,
+    pub(crate) definitions: MetricDefinitions,
 }
 
 pub(crate) struct GridPoint<'a> {
@@ -62,82 +57,107 @@ pub(crate) struct GridPoint<'a> {
     pub(crate) load: Load,
 }
 
-/// The name and unit of a measure or metric.
-pub(crate) fn quantity(key: &str, key_figures: &[(String, String)]) -> Quantity {
-    if let Some((_, name)) = STANDARD.iter().find(|(known, _)| *known == key) {
-        return match key {
-            THROUGHPUT => Quantity::new(name, "ops/s"),
-            _ if key.ends_with("_ns") => Quantity::duration(name),
-            _ => Quantity::new(name, "count"),
-        };
-    }
-    match key_figures.iter().find(|(metric, _)| metric == key) {
-        Some((_, label)) if END_TO_END.contains(&key) => Quantity::duration(label),
-        Some((_, label)) => Quantity::metric(key, label),
-        None => {
-            let words: Vec<&str> = key.split('_').filter(|word| *word != "ns").collect();
-            Quantity::metric(key, &words.join(" "))
-        }
-    }
+/// The main measures of the work, then the key figures.
+pub(crate) fn leading(is_job: bool, key_figures: &[(String, String)]) -> Vec<&str> {
+    let work = if is_job { OF_OUTPUT } else { OF_OPERATIONS };
+    let figures = key_figures.iter().map(|(metric, _)| metric.as_str());
+    work.iter().copied().chain(figures.filter(|key| !work.contains(key))).collect()
 }
 
-/// Returns the measure or metric that an expectation limits: `p99_ns` for `p99_at_most`.
-fn bounded_by(expectation: &str) -> Option<&str> {
-    let key = expectation.split(' ').next()?;
-    let measure = || match key.split_once("_at_")?.0 {
-        "throughput" => Some(THROUGHPUT),
-        name => {
-            STANDARD.iter().map(|(key, _)| *key).find(|key| key.strip_suffix("_ns") == Some(name))
-        }
-    };
-    key.strip_prefix("metric.").or_else(measure)
+/// The measure that is shown for a key. Pages have one throughput: that of the active period.
+pub(crate) fn shown_key(key: &str) -> &str {
+    if key == "ok_per_s" { THROUGHPUT } else { key }
 }
 
 impl GridPoint<'_> {
     /// A label such as `violates linearizable`, if the scenario expects this point to violate
     /// properties.
-    fn expected_violations(&self) -> Option<String> {
+    pub(crate) fn expected_violations(&self) -> Option<String> {
         let properties: Vec<&str> = self.outcomes.expected_violations().collect();
         (!properties.is_empty()).then(|| format!("violates {}", properties.join(", ")))
-    }
-
-    /// Replaces throughput by its value while the workload is active, and removes end-to-end
-    /// latencies that have no samples.
-    pub(crate) fn normalized(mut self) -> Self {
-        if let Some(active) = self.spreads.get(Record::ACTIVE_THROUGHPUT) {
-            let [p5, median, p95] = [active.p5, active.median, active.p95].map(|milli| milli / 1e3);
-            self.spreads.insert(THROUGHPUT, Spread { p5, median, p95 });
-        }
-        self.spreads.retain(|key, spread| !END_TO_END.contains(key) || spread.median > 0.0);
-        self
     }
 }
 
 impl Grid<'_> {
-    fn throughput_note(&self) -> &'static str {
-        if self.is_nonzero(Record::ACTIVE_THROUGHPUT) {
-            " Throughput is measured while the workload is active."
-        } else {
-            ""
+    /// Converts the points' stored values for display.
+    pub(crate) fn scaled(mut self) -> Self {
+        let mut metrics = BTreeMap::new();
+        for (key, spread) in self.points.iter_mut().flat_map(|point| &mut point.spreads) {
+            *spread =
+                spread.scaled(metrics.entry(*key).or_insert_with(|| self.definitions.get(key)));
+        }
+        self
+    }
+
+    fn has(&self, key: &str) -> bool {
+        self.points.iter().any(|point| point.spreads.contains_key(key))
+    }
+
+    /// Whether the work is a job's output, rather than client operations.
+    pub(crate) fn is_job(&self) -> bool {
+        self.has(OUTPUT)
+    }
+
+    pub(crate) fn throughput(&self) -> &'static str {
+        if self.is_job() { OUTPUT } else { THROUGHPUT }
+    }
+
+    /// Those of the [`leading`] measures that have data. Without failures, an outage is only the
+    /// longest pause between two results.
+    pub(crate) fn leading(&self) -> Vec<&str> {
+        let mut keys = leading(self.is_job(), &self.key_figures);
+        keys.retain(|key| self.has(key) && (self.has_failures() || !OUTAGES.contains(key)));
+        keys
+    }
+
+    pub(crate) fn is_key_figure(&self, key: &str) -> bool {
+        self.key_figures.iter().any(|(metric, _)| metric == key)
+    }
+
+    fn has_failures(&self) -> bool {
+        self.points.iter().any(|point| point.load.has_failures)
+    }
+
+    fn throughput_note(&self) -> String {
+        let note =
+            format!(" Throughput is measured {}.", self.definitions.get(self.throughput()).window);
+        if self.has(self.throughput()) { note } else { String::new() }
+    }
+
+    pub(crate) fn quantity(&self, key: &str) -> Quantity {
+        Quantity::of(&self.definitions.get(key))
+    }
+
+    /// Returns the measure or metric that an expectation limits: `p99_ns` for `p99_at_most`.
+    fn bounded_by<'a>(&'a self, expectation: &'a str) -> Option<&'a str> {
+        let key = expectation.split(' ').next()?;
+        if let Some(name) = key.strip_prefix("metric.") {
+            return self.definitions.with_alias(name).filter(|_| !self.has(name)).or(Some(name));
+        }
+        match (key.split_once("_at_").map_or(key, |(measure, _)| measure), self.is_job()) {
+            ("throughput", _) => Some(self.throughput()),
+            ("unavailable", is_job) => Some(OUTAGES[usize::from(is_job)]),
+            ("recovered_within", true) => Some("recovery_ns"),
+            ("p50", true) => Some(END_TO_END[0]),
+            ("p99", true) => Some(END_TO_END[1]),
+            (name, _) => {
+                MetricDefinitions::measures().find(|key| key.strip_suffix("_ns") == Some(name))
+            }
         }
     }
 
-    fn quantity(&self, key: &str) -> Quantity {
-        quantity(key, &self.key_figures)
-    }
-
-    fn is_nonzero(&self, key: &str) -> bool {
+    pub(crate) fn is_nonzero(&self, key: &str) -> bool {
         let mut spreads = self.points.iter().filter_map(|point| point.spreads.get(key));
         spreads.any(|spread| spread.p5 != 0.0 || spread.p95 != 0.0)
     }
 
     fn varies(&self, key: &str) -> bool {
-        let median = |point: &GridPoint<'_>| point.spreads.get(key).map_or(0.0, |one| one.median);
+        let median = |point: &GridPoint<'_>| point.spreads.get(key).map(|one| one.median);
         self.points.windows(2).any(|pair| median(&pair[0]) != median(&pair[1]))
     }
 
     fn has_operations(&self) -> bool {
-        [THROUGHPUT, "failed", "unknown"].iter().any(|key| self.is_nonzero(key))
+        [THROUGHPUT, "p50_ns", "failed", "unknown"].iter().any(|key| self.is_nonzero(key))
     }
 
     /// Returns the measures and metrics whose expectations differ between points. The scenario
@@ -148,7 +168,11 @@ impl Grid<'_> {
         };
         let checks: BTreeSet<&str> =
             self.points.iter().flat_map(|one| one.outcomes.checks()).collect();
-        checks.into_iter().filter(|check| !is_shared(check)).filter_map(bounded_by).collect()
+        checks
+            .into_iter()
+            .filter(|check| !is_shared(check))
+            .filter_map(|check| self.bounded_by(check))
+            .collect()
     }
 
     /// Selects the metrics to show: end-to-end latency, and those key figures and
@@ -160,7 +184,6 @@ impl Grid<'_> {
         let figures = || self.key_figures.iter().map(|(metric, _)| metric.as_str());
         let mut keys: Vec<&str> = figures().collect();
         let mut others = self.contrasted();
-        others.retain(|key| STANDARD.iter().all(|(standard, _)| standard != key));
         if !self.has_operations() {
             let all: BTreeSet<_> = self.points.iter().flat_map(|one| one.spreads.keys()).collect();
             others.extend(all);
@@ -170,9 +193,13 @@ impl Grid<'_> {
                 keys.push(key);
             }
         }
+        let work = leading(self.is_job(), &[]);
+        keys.retain(|key| {
+            !work.contains(key) && MetricDefinitions::measures().all(|one| one != *key)
+        });
         keys.retain(|key| self.varies(key) || END_TO_END.contains(key));
         if !keys.iter().any(|key| self.varies(key)) && !self.has_operations() {
-            keys = figures().filter(|key| self.is_nonzero(key)).collect();
+            keys = figures().filter(|key| self.is_nonzero(key) && !work.contains(key)).collect();
         }
         keys.truncate(MAX_METRICS);
         keys

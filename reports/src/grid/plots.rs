@@ -3,7 +3,7 @@
 use rehearsal_core::sort::CompactSort;
 
 use super::layout::Layout;
-use super::{Grid, GridPoint, LATENCIES, THROUGHPUT};
+use super::{END_TO_END, Grid, GridPoint, LATENCIES, OF_OUTPUT, THROUGHPUT, shown_key};
 use crate::chart::axis::Axis;
 use crate::chart::bars::{self, Bar};
 use crate::chart::xy::{self, Plot, Point, SEED_RANGE, Series, Style};
@@ -34,12 +34,13 @@ impl Grid<'_> {
         }
         let layout = Layout::of(self);
         let is_load = layout.as_ref().is_some_and(|layout| layout.is_load);
-        let mut keys: Vec<&str> = self.theory.iter().map(|theory| theory.key).collect();
-        let mut others = [&LATENCIES[..], &[THROUGHPUT], &self.metrics()].concat();
+        let mut keys: Vec<&str> = self.theory.iter().map(|theory| shown_key(theory.key)).collect();
+        let (mut others, p99) = match self.is_job() {
+            true => ([OF_OUTPUT, &self.metrics(), &LATENCIES].concat(), END_TO_END[1]),
+            false => ([&LATENCIES[..], &[THROUGHPUT], &self.metrics()].concat(), "p99_ns"),
+        };
         let contrasted = self.contrasted();
-        if self.points.iter().any(|point| point.load.has_failures)
-            && !others.contains(&"unavailable_ns")
-        {
+        if self.has_failures() && !others.contains(&"unavailable_ns") {
             others.push("unavailable_ns");
         }
         others.compact_sort_by_key(|key| !contrasted.contains(key));
@@ -59,8 +60,8 @@ impl Grid<'_> {
                 figures.push(self.bar_chart(key));
                 continue;
             };
-            if key == THROUGHPUT && is_load && self.is_nonzero("p99_ns") {
-                figures.extend(self.line_charts(layout, "p99_ns", XAxis::Throughput));
+            if key == self.throughput() && is_load && self.is_nonzero(p99) {
+                figures.extend(self.line_charts(layout, p99, XAxis::Throughput));
             }
             figures.extend(self.line_charts(layout, key, XAxis::Setting));
         }
@@ -76,7 +77,9 @@ impl Grid<'_> {
                 format!("Median of {}; {spread} the 5th to 95th percentile.", plural(seeds, "seed"))
             }
         };
-        method + if shows_throughput { self.throughput_note() } else { "" } + &self.overload_note()
+        method
+            + &if shows_throughput { self.throughput_note() } else { String::new() }
+            + &self.overload_note()
     }
 
     fn bar_chart(&self, key: &str) -> Figure {
@@ -98,7 +101,7 @@ impl Grid<'_> {
         let quantity = self.quantity(key);
         let title = format!("{} by {category}", quantity.name);
         bars::draw(&category, &bars::axis(quantity, &bars), &bars, Some(SEED_RANGE))
-            .titled(&title, &self.caption("lines span", key == THROUGHPUT))
+            .titled(&title, &self.caption("lines span", key == self.throughput()))
     }
 
     /// One chart, or several with the same axes if there are too many lines.
@@ -110,7 +113,7 @@ impl Grid<'_> {
             let GridPoint { spreads, .. } = &self.points[index];
             let x = match x_axis {
                 XAxis::Setting => position,
-                XAxis::Throughput => spreads.get(THROUGHPUT)?.median,
+                XAxis::Throughput => spreads.get(self.throughput())?.median,
                 XAxis::Metric(metric) => spreads.get(metric).filter(|x| x.median > 0.0)?.median,
             };
             Some(Point { flagged: overloaded[index], ..spreads.get(key)?.at(Point::new(x, 0.0)) })
@@ -131,7 +134,9 @@ impl Grid<'_> {
         };
         let x = match x_axis {
             XAxis::Setting => layout.quantity.clone(),
-            XAxis::Throughput => Quantity::new("Achieved throughput", "ops/s"),
+            XAxis::Throughput => {
+                Quantity::new("Achieved throughput", &self.definitions.get(self.throughput()).unit)
+            }
             XAxis::Metric(metric) => self.quantity(metric),
         };
         let y = self.quantity(key);
@@ -144,7 +149,7 @@ impl Grid<'_> {
         let y = if may_be_log { Axis::auto(y, &values) } else { Axis::from_zero(y, &values) };
         let caption = self.caption(
             if style == Style::Markers { "bars span" } else { "shading spans" },
-            key == THROUGHPUT || x_axis == XAxis::Throughput,
+            key == self.throughput() || x_axis == XAxis::Throughput,
         ) + if y.is_log() && has_zero {
             " Zero is drawn at the bottom of the axis."
         } else {
@@ -162,7 +167,7 @@ impl Grid<'_> {
     }
 
     fn theory_line(&self, layout: &Layout, key: &str) -> Option<Series> {
-        let theory = self.theory.iter().find(|theory| theory.key == key)?;
+        let theory = self.theory.iter().find(|theory| shown_key(theory.key) == key)?;
         let line = layout.lines.first()?;
         let (from, to) = (line.first()?.0, line.last()?.0);
         let point = |step: u32| {

@@ -1,8 +1,9 @@
 //! The table with one row for each point.
 
 use maud::{Markup, html};
+use rehearsal_sim::metrics::NO_DATA;
 
-use super::{Grid, GridPoint, THROUGHPUT};
+use super::{Grid, GridPoint, OF_OUTPUT, THROUGHPUT};
 use crate::comparison::Spread;
 use crate::page::parts::scrollable;
 
@@ -13,8 +14,15 @@ const MAX_UNWRAPPED: usize = 20;
 
 impl Grid<'_> {
     pub(crate) fn table(&self) -> Markup {
-        let mut keys = if self.has_operations() { MEASURES.to_vec() } else { Vec::new() };
-        keys.extend(self.metrics());
+        let mut keys = if self.is_job() {
+            [OF_OUTPUT, &["p99_ns", "failed"]].concat()
+        } else {
+            MEASURES.to_vec()
+        };
+        // The table of differences has the metrics of two candidates.
+        if !self.axes.is_empty() || !self.has(self.throughput()) {
+            keys.extend(self.metrics());
+        }
         keys.retain(|key| self.is_nonzero(key));
         let title = if self.axes.is_empty() { "Candidates" } else { "Points" };
         let head = html! {
@@ -64,7 +72,7 @@ impl Grid<'_> {
 
     fn cell(&self, point: &GridPoint<'_>, key: &str) -> Markup {
         let Some(&Spread { p5, median, p95 }) = point.spreads.get(key) else {
-            return html! { "–" };
+            return html! { (NO_DATA) };
         };
         let quantity = self.quantity(key);
         let [low, median, high] = [p5, median, p95].map(|value| quantity.format(value));

@@ -156,10 +156,8 @@ pub(super) fn runs(runs: &[Run]) -> Markup {
 
 fn run_row(run: &Run) -> Markup {
     let head = &run.head;
-    let measured = |ns: u64| {
-        let some = (head.latency_ns.count > 0).then_some(ns);
-        number(some, &some.map_or_else(|| "–".to_owned(), span))
-    };
+    let latency = head.work().and_then(|work| work.latency_ns);
+    let measured = |some: Option<u64>| number(some, &some.map_or_else(|| "–".to_owned(), span));
     let digest = truncate(&head.digest, 16);
     let operations = format!("{} of {}", count(head.operations.ok), count(head.operations.called));
     html! {
@@ -176,7 +174,7 @@ fn run_row(run: &Run) -> Markup {
                 }
             }
             (number(Some(head.operations.ok), &operations))
-            (measured(head.latency_ns.p50)) (measured(head.latency_ns.p99))
+            (measured(latency.map(|all| all.p50))) (measured(latency.map(|all| all.p99)))
             td class="told" {
                 @if let Some(summary) = summary(head) { p { (summary) } }
                 @if !run.reproduce.is_empty() { p { code { (run.reproduce) } } }

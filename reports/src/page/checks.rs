@@ -4,7 +4,6 @@ use maud::{Markup, html};
 use rehearsal_sim::record::{Check, CheckStatus, Measured, Record};
 
 use super::violation::contains_text;
-use crate::format::metric;
 
 /// Maximum length, in characters, of an expectation that is kept on one line.
 const MAX_UNWRAPPED: usize = 40;
@@ -76,7 +75,7 @@ fn result(check: &Check) -> Markup {
 }
 
 fn measured_cell(record: &Record, expectation: &Measured) -> Markup {
-    let measured = measurement(expectation);
+    let measured = record.head.describe_measured(expectation);
     html! {
         td {
             @match shorten(&measured).filter(|_| contains_text(record, &expectation.measured)) {
@@ -84,14 +83,6 @@ fn measured_cell(record: &Record, expectation: &Measured) -> Markup {
                 None => (measured),
             }
         }
-    }
-}
-
-/// Formats an expectation's measured value. A metric in nanoseconds is shown as a duration.
-fn measurement(expectation: &Measured) -> String {
-    match (Measured::bounded_metric(&expectation.expect), expectation.measured.parse()) {
-        (Some(name), Ok(value)) => metric(name, value),
-        _ => expectation.measured.clone(),
     }
 }
 

@@ -1,6 +1,7 @@
 //! The top of a run report: the verdict and the most important metrics.
 
 use maud::{Markup, html};
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::record::{Record, Recovery, Work, WorkUnit};
 
 use super::parts::{Headline, tile};
@@ -47,6 +48,7 @@ pub(crate) fn verdict(record: &Record) -> Markup {
 /// Renders tiles for the run's work, followed by those for the protocol's key metrics.
 pub(crate) fn key_figures(record: &Record) -> Markup {
     let (work, mut figures) = (record.head.work(), record.head.key_figures());
+    let definitions = record.head.definitions();
     figures.retain(|one| work.is_none_or(|work| !work.repeats(&one.metric)));
     html! {
         @if let Some(one) = work.and_then(|work| work.recovery) { dl class="tiles" { (recovery(one)) } }
@@ -54,9 +56,8 @@ pub(crate) fn key_figures(record: &Record) -> Markup {
         @if !figures.is_empty() {
             dl class="tiles" {
                 @for one in &figures {
-                    @let plain = || (one.label.as_str(), metric(&one.metric, one.value));
-                    @let (label, value) = one.decimal().unwrap_or_else(plain);
-                    (tile(label, &value, ""))
+                    @let definition = definitions.get(&one.metric);
+                    (tile(&definition.label, &metric(&definition, one.value), ""))
                 }
             }
         }
@@ -73,6 +74,8 @@ fn recovery(recovery: Recovery) -> Markup {
 
 fn measures(record: &Record, work: &Work) -> Markup {
     let operations = record.head.operations;
+    let [throughput, p50, p99, outage] =
+        work.names().map(|name| MetricDefinitions::default().get(name).label);
     let mut rest = format!("of {}", count(operations.called));
     for (number, outcome) in [(operations.failed, "failed"), (operations.unknown, "unanswered")] {
         if number > 0 {
@@ -82,15 +85,15 @@ fn measures(record: &Record, work: &Work) -> Markup {
     html! {
         @if work.unit == WorkUnit::Operations { (tile("successful operations", &count(operations.ok), &rest)) }
         @if let Some(latency) = work.latency_ns {
-            (tile("throughput", &rate(work.throughput_per_s), work.rate_unit()))
-            (tile("p50 latency", &span(latency.p50), &format!("mean {}", span(latency.mean))))
-            (tile("p99 latency", &span(latency.p99), &format!("max {}", span(latency.max))))
+            (tile(&throughput, &rate(work.throughput_per_s), work.rate_unit()))
+            (tile(&p50, &span(latency.p50), &format!("mean {}", span(latency.mean))))
+            (tile(&p99, &span(latency.p99), &format!("max {}", span(latency.max))))
         }
         @if let Some(age) = record.head.pending_beyond_max_latency().filter(|_| work.unit == WorkUnit::Operations) {
             (tile("oldest pending", &span(age.0), "not counted in latency"))
         }
         @if let Some(longest) = record.notable_outage(work) {
-            (tile("longest outage", &span(longest), "work waited, none completed"))
+            (tile(&outage, &span(longest), "work waited, none completed"))
         }
     }
 }

@@ -94,7 +94,7 @@ impl Outcomes {
     }
 
     /// The headline, followed by the warnings.
-    pub(crate) fn header(&self, title: &str, facts: &[(&str, &str)]) -> Markup {
+    pub(crate) fn header(&self, title: &str, facts: &[(&str, &str)], answer: &str) -> Markup {
         let [passed, failed, inconclusive] = self.verdicts;
         let (verdict, detail) = match [passed, failed, inconclusive - self.unexercised] {
             [_, failed @ (1..), _] => (RunVerdict::Fail, self.share(failed)),
@@ -106,6 +106,7 @@ impl Outcomes {
         html! {
             header {
                 (Headline { title, facts, verdict, detail: &detail, has_warnings }.draw())
+                p class="lead" { (answer) }
                 @for error in &self.errors { p class="violation" { (error) } }
                 @if has_warnings {
                     div class="note" {

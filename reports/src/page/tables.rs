@@ -1,22 +1,31 @@
 //! The tables: metrics, messages and nodes.
 
 use maud::{Markup, html};
+use rehearsal_sim::metrics::NO_DATA;
 use rehearsal_sim::record::{DropCounts, Record};
 
-use crate::format::{count, metric, plural, share};
+use crate::format::{count, metric, plural, share, tooltip};
 
 /// Maximum number of node names listed per role.
 const MAX_NAMES: usize = 24;
 
-/// Renders the metrics of the simulator and the protocol. Those that are zero go in a collapsed
-/// list.
+/// Renders the metrics of the simulator and the protocol. Those that are zero or have no data go in
+/// collapsed lists.
 pub(crate) fn metrics(record: &Record) -> Markup {
-    let (zero, others): (Vec<_>, Vec<_>) =
-        record.head.counters().partition(|(_, value)| *value == 0);
+    let (definitions, gaps) = (record.head.definitions(), record.head.metrics_without_data());
+    let (missing, measured): (Vec<_>, Vec<_>) =
+        record.head.counters().partition(|(name, _)| gaps.contains(name));
+    let (zero, others): (Vec<_>, Vec<_>) = measured.into_iter().partition(|(_, value)| *value == 0);
     let list = |metrics: &[(&str, i64)]| {
         html! {
             dl class="metrics" {
-                @for (name, value) in metrics { div { dt { (name) } dd { (metric(name, *value)) } } }
+                @for (name, value) in metrics {
+                    @let definition = definitions.get(name);
+                    div {
+                        dt title=(tooltip(&definition)) { (definition.label) }
+                        dd { @if gaps.contains(name) { (NO_DATA) } @else { (metric(&definition, *value)) } }
+                    }
+                }
             }
         }
     };
@@ -25,8 +34,13 @@ pub(crate) fn metrics(record: &Record) -> Markup {
             section id="metrics" {
                 h2 { "Metrics" }
                 (list(&others))
-                @if !zero.is_empty() {
-                    details { summary { (plural(zero.len() as u64, "metric")) " at zero" } (list(&zero)) }
+                @for (metrics, state) in [(zero, " at zero"), (missing, " with no data")] {
+                    @if !metrics.is_empty() {
+                        details { summary { (plural(metrics.len() as u64, "metric")) (state) } (list(&metrics)) }
+                    }
+                }
+                p class="nothing" {
+                    code { "rehearsal list metrics " (record.head.protocol) } " gives their names and definitions."
                 }
             }
         }

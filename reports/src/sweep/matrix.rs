@@ -43,6 +43,7 @@ impl MatrixSweep {
             total.protocol += &format!(", {}", sweep.protocol);
         }
         total.outcomes.add(&sweep.outcomes);
+        total.definitions.merge(sweep.definitions.clone());
         for figure in &sweep.key_figures {
             if total.key_figures.iter().all(|(metric, _)| *metric != figure.0) {
                 total.key_figures.push(figure.clone());
@@ -61,7 +62,7 @@ impl MatrixSweep {
                     .next()
             });
         let cards: Vec<Markup> = first_failures.take(MAX_FAILURES).collect();
-        self.total.frame(&html! {
+        let content = html! {
             (grid.failing_points())
             (grid.violating_points())
             (section("along", &grid.figures()))
@@ -69,7 +70,14 @@ impl MatrixSweep {
             (grid.table())
             p class="nothing" { "Each point's number links to its distributions and failing seeds." }
             (outcomes.evidence_table())
-        })
+        };
+        self.total.frame(&grid.answer(), &content)
+    }
+
+    /// The result in a sentence. Not a stable API.
+    #[doc(hidden)]
+    pub fn answer(&self) -> String {
+        self.grid().answer()
     }
 
     /// Exports the plots of the page.
@@ -93,9 +101,15 @@ impl MatrixSweep {
                 spreads: samples.map(|sample| (sample.key.as_str(), sample.spread())).collect(),
                 load: Load { offered, succeeded, has_failures },
             }
-            .normalized()
         });
-        let key_figures = self.total.key_figures.clone();
-        Grid { axes: &self.axes, theory: &self.theory, points: points.collect(), key_figures }
+        let (key_figures, definitions) = (self.total.key_figures.clone(), self.total.labelled());
+        Grid {
+            axes: &self.axes,
+            theory: &self.theory,
+            points: points.collect(),
+            key_figures,
+            definitions,
+        }
+        .scaled()
     }
 }

@@ -4,14 +4,15 @@ mod histogram;
 mod matrix;
 
 use maud::{Markup, html};
+use rehearsal_sim::metrics::{MetricDefinition, MetricDefinitions, NO_DATA};
 
 pub use self::matrix::MatrixSweep;
 use crate::chart::bars::{self, Bar};
 use crate::chart::{Figure, Quantity, section};
 use crate::comparison::{Failure, Spread};
 use crate::export::{self, ExportedPlot};
-use crate::format::count;
-use crate::grid::{self, END_TO_END, LATENCIES, THROUGHPUT};
+use crate::format::{self, count, plural};
+use crate::grid::{self, END_TO_END, OUTPUT};
 pub use crate::page::outcomes::Outcomes;
 use crate::page::outcomes::failure_card;
 use crate::page::parts::{commands, scrollable, tile};
@@ -36,6 +37,9 @@ pub struct SweepReport {
     pub outcomes: Outcomes,
     /// The name and label of each metric that the protocol highlights.
     pub key_figures: Vec<(String, String)>,
+    /// The definitions of the protocol's metrics. Not a stable API.
+    #[doc(hidden)]
+    pub definitions: MetricDefinitions,
     /// Each measure and metric over the seeds.
     pub samples: Vec<Sample>,
     /// Some runs that did not pass, each with the command for its minimal scenario, if any.
@@ -67,7 +71,14 @@ impl Sample {
     /// `key` is a metric or a [measure](crate::comparison::MEASURES). `counts` has each value in
     /// ascending order with its number of runs, and `max_seed` is a seed with the highest value.
     pub fn new(key: &str, counts: Vec<(f64, u64)>, max_seed: Option<u64>) -> Sample {
-        Sample { key: key.to_owned(), counts, max_seed }
+        Sample { key: grid::shown_key(key).to_owned(), counts, max_seed }
+    }
+
+    /// The sample with its values converted for display, and its definition.
+    fn scaled(&self, definitions: &MetricDefinitions) -> (Sample, MetricDefinition) {
+        let (mut sample, metric) = (self.clone(), definitions.get(&self.key));
+        sample.counts.iter_mut().for_each(|(value, _)| *value = metric.scaled(*value));
+        (sample, metric)
     }
 
     fn runs(&self) -> u64 {
@@ -103,8 +114,10 @@ impl SweepReport {
         };
         let content = html! {
             dl class="tiles" {
-                @for (sample, quantity) in self.leading() {
-                    (tile(&quantity.label(), &quantity.format(sample.percentile(50)), "median of seeds"))
+                @for (sample, metric) in self.leading_samples() {
+                    @let quantity = Quantity::of(&metric);
+                    @let detail = format!("median of {}", plural(sample.runs(), "seed"));
+                    (tile(&quantity.label(), &quantity.format(sample.percentile(50)), &detail))
                 }
             }
             (self.outcomes.failures(&cards, &seeds))
@@ -112,7 +125,54 @@ impl SweepReport {
             (self.outcomes.evidence_table())
             (self.table())
         };
-        self.frame(&content)
+        self.frame(&self.answer(), &content)
+    }
+
+    /// The result in a sentence. Not a stable API.
+    #[doc(hidden)]
+    pub fn answer(&self) -> String {
+        let [passed, failed, inconclusive] = self.outcomes.verdicts;
+        let all = passed + failed + inconclusive;
+        let runs = plural(all, "run");
+        if failed > 0 {
+            let cause = if self.violated.is_empty() { "" } else { ", violating " };
+            return format!(
+                "{} of {runs} failed{cause}{}.",
+                count(failed),
+                format::list(&self.violated, "and")
+            );
+        }
+        let samples = self.leading_samples();
+        let main = samples.iter().filter(|(sample, _)| !sample.key.ends_with("p50_ns"));
+        let medians = main.take(if self.has_faults { 3 } else { 2 }).map(|(sample, metric)| {
+            let some =
+                (sample.runs() < all).then(|| format!(" (in {})", plural(sample.runs(), "run")));
+            let median = format::scaled(metric, sample.percentile(50));
+            format!("{} {median}{}", metric.label, some.unwrap_or_default())
+        });
+        let medians = format::list(&medians.collect::<Vec<_>>(), "and");
+        let link = if medians.is_empty() { "" } else { ", with median " };
+        format!("{} of {runs} passed{link}{medians}.", count(passed))
+    }
+
+    /// The main measures and metrics that are not always zero. Not a stable API.
+    #[doc(hidden)]
+    pub fn leading(&self) -> Vec<&str> {
+        let is_job = self.samples.iter().any(|sample| sample.key == OUTPUT);
+        let mut keys = grid::leading(is_job, &self.key_figures);
+        keys.retain(|key| self.has_faults || !grid::OUTAGES.contains(key));
+        let throughput = self.samples.iter().find(|sample| sample.key == keys[0]);
+        keys.retain(|key| {
+            self.nonzero(key).is_some() || throughput.is_some_and(|one| one.key == *key)
+        });
+        if keys.is_empty() { vec!["messages_sent"] } else { keys }
+    }
+
+    /// The definitions, with the labels of the key figures.
+    fn labelled(&self) -> MetricDefinitions {
+        let mut all = self.definitions.clone();
+        self.key_figures.iter().for_each(|(name, label)| all.set_label(name, label));
+        all
     }
 
     /// Exports the plots of the page.
@@ -121,13 +181,13 @@ impl SweepReport {
     }
 
     /// Adds the header and footer.
-    fn frame(&self, content: &Markup) -> String {
+    fn frame(&self, answer: &str, content: &Markup) -> String {
         let seeds = format!("{} to {}", self.seeds[0], self.seeds[1].saturating_sub(1));
         let facts =
             [("sweep of", &*self.scenario), ("protocol", &self.protocol), ("seeds", &seeds)];
         let body = html! {
             main {
-                (self.outcomes.header(&self.title, &facts))
+                (self.outcomes.header(&self.title, &facts, answer))
                 (content)
                 footer { h2 { "Reproduce" } (commands(&[("all runs", &self.command)])) }
             }
@@ -145,21 +205,16 @@ impl SweepReport {
     }
 
     /// Returns the main measures and metrics, which each get a tile and a histogram.
-    fn leading(&self) -> Vec<(&Sample, Quantity)> {
-        let [p99, _, p50] = LATENCIES;
-        let figures = self.key_figures.iter().map(|(metric, _)| metric.as_str());
-        let keys = [p99, p50, THROUGHPUT, "unavailable_ns"].into_iter().chain(figures);
-        let mut samples: Vec<&Sample> = keys.filter_map(|key| self.nonzero(key)).collect();
-        if samples.is_empty() {
-            samples.extend(self.nonzero("messages_sent"));
-        }
-        samples.into_iter().map(|one| (one, grid::quantity(&one.key, &self.key_figures))).collect()
+    fn leading_samples(&self) -> Vec<(Sample, MetricDefinition)> {
+        let definitions = self.labelled();
+        let find = |key| self.samples.iter().find(|sample| sample.key == key);
+        self.leading().into_iter().filter_map(find).map(|one| one.scaled(&definitions)).collect()
     }
 
     fn figures(&self) -> Vec<Figure> {
-        let samples = self.leading().into_iter();
-        let histograms =
-            samples.filter_map(|(sample, quantity)| histogram::figure(sample, quantity));
+        let samples = self.leading_samples().into_iter();
+        let histograms = samples
+            .filter_map(|(sample, metric)| histogram::figure(&sample, Quantity::of(&metric)));
         self.constant_latency().into_iter().chain(histograms).collect()
     }
 
@@ -183,16 +238,25 @@ impl SweepReport {
                 th scope="col" class="number" { (name) }
             }
         };
+        let definitions = self.labelled();
         let rows = html! {
             @for sample in self.samples.iter().filter(|sample| sample.is_nonzero()) {
-                @let quantity = grid::quantity(&sample.key, &self.key_figures);
+                @let (sample, metric) = sample.scaled(&definitions);
+                @let quantity = Quantity::of(&metric);
                 tr {
-                    th scope="row" title=(sample.key) { (quantity.label()) }
+                    th scope="row" title=(format::tooltip(&metric)) { (quantity.label()) }
                     td class="number" { (count(sample.runs())) }
                     @for percent in [0, 5, 50, 95, 100] {
                         td class="number" { (quantity.format(sample.percentile(percent))) }
                     }
                     td class="number" { @if let Some(seed) = sample.max_seed { (seed) } }
+                }
+            }
+            @for sample in self.samples.iter().filter(|sample| sample.runs() == 0) {
+                @let metric = definitions.get(&sample.key);
+                tr {
+                    th scope="row" title=(format::tooltip(&metric)) { (Quantity::of(&metric).label()) }
+                    td class="number" colspan="7" { (NO_DATA) }
                 }
             }
         };

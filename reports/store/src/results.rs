@@ -41,6 +41,8 @@ struct Output<'a> {
     warnings: Vec<String>,
     evidence: Checks,
     work: Option<rehearsal_sim::record::Work>,
+    /// The entries of `metrics` that were not measured.
+    metrics_without_data: Vec<&'a str>,
     /// The names of the files in the run's folder.
     files: &'a BTreeSet<&'a str>,
     host: Host,
@@ -239,6 +241,7 @@ fn json(record: &Record, files: &BTreeSet<&str>, host: Host) -> String {
             expectations: head.expectation_checks(),
         },
         work: head.work(),
+        metrics_without_data: head.metrics_without_data(),
         files,
         host,
     };

@@ -231,7 +231,10 @@ fn differences_get_a_table_and_a_chart() {
     ];
     let page = page(&compared);
     let plots = plots(&compared);
-    let rows = "\np50,5,2.5,10\np99,-5,-15,5\nfar,450000,50000,1000000\n";
+    let rows = "\np50,5,2.5,10,1.05,p50 latency\np99,-5,-15,5,0.95,p99 latency\n\
+                far,450000,50000,1000000,4501,far\n";
+    assert!(page.contains(">10\u{a0}000</text>"), "the axis covers the widest interval");
+    assert!(page.contains("A is better: p50 latency 2\u{a0}ms against 2.1\u{a0}ms"));
     assert!(named(&plots, "change-from-a-to-b").csv.ends_with(rows));
     assert!(page.contains("the same in every seed") && page.contains("too few seeds"));
     assert!(page.contains("A: point 1"));

@@ -197,7 +197,7 @@ fn the_percentile_caption_has_sample_counts() {
 
 /// Returns the displayed value of the tile or metric with this name.
 fn named_value(page: &str, name: &str) -> Option<String> {
-    let (_, after) = page.split_once(&format!("<dt>{name}</dt><dd>"))?;
+    let (_, after) = page.split_once(&format!(">{name}</dt><dd>"))?;
     let (value, _) = after.trim_start_matches("<span class=\"value\">").split_once('<')?;
     Some(value.replace('\u{a0}', " "))
 }
@@ -219,8 +219,8 @@ fn metrics_in_nanoseconds_are_times() {
     record.head.metrics.insert("wait_ns_max".into(), 7_000_000);
     record.head.metrics.insert("columns".into(), 7_000_000);
     let page = page(&record);
-    assert_eq!(named_value(&page, "time_to_elect_max_ns").as_deref(), Some("231 ms"));
-    assert_eq!(named_value(&page, "wait_ns_max").as_deref(), Some("7 ms"));
+    assert_eq!(named_value(&page, "time to elect max").as_deref(), Some("231 ms"));
+    assert_eq!(named_value(&page, "wait max").as_deref(), Some("7 ms"));
     assert_eq!(named_value(&page, "columns").as_deref(), Some("7 000 000"));
 }
 
@@ -271,7 +271,7 @@ fn expected_metrics_in_nanoseconds_are_times() {
     let expect = "metric.time_to_elect_max_ns = { max = 300000000 }".to_owned();
     let measured = "231400000".to_owned();
     record.head.expectations = vec![Measured { expect, measured, holds: Some(true) }];
-    assert!(page(&record).contains("<td>231\u{a0}ms</td>"));
+    assert!(page(&record).contains("<td>231.4ms (time to elect max)</td>"));
 }
 
 fn section<'a>(page: &'a str, name: &str) -> &'a str {

@@ -281,7 +281,11 @@ fn metric(
         name.split_once(&own).is_some_and(|(of, rest)| known.contains(&&*format!("{of}{rest}")))
     };
     let is_known = known.contains(&name.as_str()) || nodes.iter().any(is_of_node);
-    if !declared.is_empty() && !is_known {
+    let definitions = entry.filter(|_| !is_known).map(|entry| entry.metric_definitions());
+    let aliased = definitions.as_ref().and_then(|all| all.with_alias(name));
+    // Without declarations, the name may be that of one of the protocol's own counters.
+    let aliased = aliased.filter(|name| !declared.is_empty() && known.contains(name));
+    if !declared.is_empty() && !is_known && aliased.is_none() {
         ctx.report(diagnose::unknown_metric(ctx.key_site(&at), name, &known));
         return None;
     }
@@ -297,5 +301,9 @@ fn metric(
         ctx.report(diagnose::min_above_max(ctx.site(&at)));
         return None;
     }
-    Some(Expect::Metric { name: name.clone(), min: bounds.min, max: bounds.max })
+    Some(Expect::Metric {
+        name: aliased.unwrap_or(name).to_owned(),
+        min: bounds.min,
+        max: bounds.max,
+    })
 }

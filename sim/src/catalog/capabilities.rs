@@ -8,6 +8,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::{ConfigError, Entry, downcast_config};
+use crate::metrics::MetricDefinitions;
 use crate::plan::{ErasedConfig, Plan};
 use crate::protocol::{Config, ConfigDiagnostic, NodeGroups, NodePosition, Protocol};
 use crate::time::Span;
@@ -20,6 +21,7 @@ const QUERY: &str = "rehearsal:layout";
 struct Capabilities {
     aliases: &'static [&'static str],
     prefers_fifo: bool,
+    metric_definitions: fn() -> MetricDefinitions,
     has_groups: bool,
     groups: fn(&ErasedConfig) -> Option<NodeGroups>,
     has_names: bool,
@@ -38,6 +40,7 @@ pub(super) fn configure<P: Protocol>(table: &Value) -> Result<ErasedConfig, Conf
     Ok(ErasedConfig(Arc::new(Capabilities {
         aliases: P::ALIASES,
         prefers_fifo: P::PREFERS_FIFO,
+        metric_definitions: MetricDefinitions::of::<P>,
         has_groups: P::Config::NODE_GROUPS.is_some(),
         groups: |config| Some(P::Config::NODE_GROUPS?(downcast_config(config))),
         has_names: P::Config::NODE_NAME.is_some(),
@@ -63,6 +66,11 @@ impl Entry {
     /// See [`Protocol::PREFERS_FIFO`].
     pub fn prefers_fifo(&self) -> bool {
         self.capabilities().is_some_and(|capabilities| capabilities.prefers_fifo)
+    }
+
+    /// See [`Protocol::define_metrics`].
+    pub fn metric_definitions(&self) -> MetricDefinitions {
+        self.capabilities().map(|all| (all.metric_definitions)()).unwrap_or_default()
     }
 
     /// The entry with this name, or else with this alias.

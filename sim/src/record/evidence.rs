@@ -7,12 +7,14 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
+use std::ops::Bound;
 
 use rehearsal_core::sort::CompactSort;
 use serde::Serialize;
 
 use super::{Measured, RunSummary, RunVerdict};
 use crate::invariant::Evidence;
+use crate::metrics::MetricDefinitions;
 use crate::time::{SimTime, Span};
 
 const PREFIX: &str = "evidence.";
@@ -172,6 +174,17 @@ impl EvidenceWriter<'_> {
         self.put("figure|", metric, label, index);
     }
 
+    pub(crate) fn no_data(&mut self, metric: &str) {
+        self.put("no_data|", metric, "", 0);
+    }
+
+    /// Stores the protocol's definitions. Their numbers keep them in order.
+    pub(crate) fn definitions(&mut self, definitions: &MetricDefinitions) {
+        for (index, (_, line)) in definitions.own_lines().enumerate() {
+            self.put("definition|", &format!("{index:04}"), line, 0);
+        }
+    }
+
     pub(crate) fn harness(&mut self, module: &str, entry: &str) {
         self.put("harness|", module, entry, 0);
     }
@@ -203,7 +216,10 @@ impl RunSummary {
         stored.compact_sort_by_key(|(.., index)| *index);
         let figure = |(metric, label, _): (&str, &str, u64)| {
             let value = *self.metrics.get(metric)?;
-            let is_unset = value == 0 && (metric.ends_with("_max") || metric.ends_with("_ns"));
+            let is_unset = value == 0
+                && (metric.ends_with("_max")
+                    || metric.ends_with("_ns")
+                    || self.stored("no_data|").any(|(of, ..)| of == metric));
             (!is_unset).then(|| KeyFigure {
                 label: label.to_owned(),
                 metric: metric.to_owned(),
@@ -386,8 +402,10 @@ impl RunSummary {
     }
 
     /// The subject, text and count of each stored entry of a kind.
-    fn stored(&self, kind: &'static str) -> impl Iterator<Item = (&str, &str, u64)> {
-        self.metrics.iter().filter_map(move |(key, count)| {
+    pub(super) fn stored(&self, kind: &'static str) -> impl Iterator<Item = (&str, &str, u64)> {
+        let first = [PREFIX, kind].concat();
+        let entries = self.metrics.range::<str, _>((Bound::Included(&*first), Bound::Unbounded));
+        entries.map_while(move |(key, count)| {
             let (subject, text) = key.strip_prefix(PREFIX)?.strip_prefix(kind)?.split_once('|')?;
             Some((subject, text, count.unsigned_abs()))
         })

@@ -236,6 +236,9 @@ impl<'a> dyn Engine<'a> + '_ {
         run: &Assessment,
     ) -> Finding {
         let Some(value) = run.metrics.get(name).copied() else {
+            if let Some(name) = crate::metrics::MetricDefinitions::default().with_alias(name) {
+                return self.metric(name, [min, max], as_duration, run);
+            }
             let names: Vec<&str> = run.metrics.keys().map(AsRef::as_ref).collect();
             let reason = format!("no such metric; there are {}", names.join(", "));
             return Finding::undecided(&reason, self.events());

@@ -28,9 +28,9 @@ impl Environment {
 pub(super) struct Leadership {
     /// The longest period without a running leader, including the time before the first one.
     pub(super) leaderless_ns: u64,
-    /// The longest time from a crash until a running node is leader, or until the end of the run.
-    /// It is zero if a leader kept running. A freeze counts as a crash, and so does stepping down
-    /// after SIGTERM.
+    /// The longest time from the last leader's crash until a running node is leader, or until the
+    /// end of the run. It is zero if a leader kept running. A freeze counts as a crash, and so does
+    /// stepping down after SIGTERM.
     pub(super) failover_ns: u64,
     /// The number of epochs that had a candidate but no leader, before the last epoch with a
     /// leader.
@@ -38,11 +38,14 @@ pub(super) struct Leadership {
 }
 
 impl Leadership {
+    /// `is_one_election` is set for a run with `ends_on`. It can start in the middle of a term, so a
+    /// crash before its first leader counts as the previous leader's.
     pub(super) fn of(
         status_changes: &[StatusChange],
         signals: &[(usize, u32)],
         roles: &[&str],
         end: SimTime,
+        is_one_election: bool,
     ) -> Leadership {
         let (mut signals, mut signalled) = (signals.iter().peekable(), BTreeSet::new());
         let mut found = Leadership::default();
@@ -50,6 +53,7 @@ impl Leadership {
         let (mut contested, mut led) = (BTreeSet::new(), BTreeSet::new());
         // The start of the current period without a leader, and the first crash in that period.
         let (mut leaderless_since, mut crashed_at) = (Some(0), None);
+        let mut last_leader = None;
         for (index, change) in status_changes.iter().enumerate() {
             while let Some((_, node)) = signals.next_if(|(next, _)| *next == index) {
                 signalled.insert(*node);
@@ -63,13 +67,15 @@ impl Leadership {
                 let led = leaders.remove(&change.node);
                 if led && leaders.is_empty() {
                     leaderless_since = Some(change.at_ns);
+                    last_leader = Some(change.node);
                 }
                 if change.rank == CANDIDATE {
                     contested.insert(change.epoch);
                 }
             }
             let is_fault = change.health == Health::Down || signalled.contains(&change.node);
-            if is_fault && leaders.is_empty() {
+            let has_led = last_leader.map_or(is_one_election, |node| node == change.node);
+            if is_fault && has_led && leaders.is_empty() {
                 crashed_at = crashed_at.or(Some(change.at_ns));
             }
             if change.health != Health::Up {
@@ -116,7 +122,7 @@ mod tests {
             epoch: *epoch,
         };
         let status_changes: Vec<StatusChange> = changes.iter().map(change).collect();
-        Leadership::of(&status_changes, signals, &[LEADER], SimTime(1_000))
+        Leadership::of(&status_changes, signals, &[LEADER], SimTime(1_000), false)
     }
 
     #[test]
@@ -139,6 +145,13 @@ mod tests {
         let cut_short =
             Leadership { leaderless_ns: 900, failover_ns: 900, ..Leadership::default() };
         assert_eq!(found(&changes[..6]), cut_short);
+    }
+
+    #[test]
+    fn the_crash_of_a_node_that_did_not_lead_starts_no_failover() {
+        assert_eq!(found(&[(1, 1, "(follower)", 0), (50, 0, "leader", 1)]).failover_ns, 0);
+        let deposed = [(5, 0, "leader", 1), (50, 0, "follower", 2), (60, 1, "(follower)", 2)];
+        assert_eq!(found(&deposed).failover_ns, 0);
     }
 
     #[test]

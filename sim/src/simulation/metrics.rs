@@ -7,16 +7,13 @@ use super::leadership::{CANDIDATE, Leadership};
 use super::operation_log::ALL_TIME;
 use crate::assessment::Assessment;
 use crate::catalog::ENGINE_METRICS;
-use crate::plan::Fault;
-use crate::record::{Health, Metrics};
+use crate::metrics::{MetricDefinitions, UNITS, needs_sample};
+use crate::plan::{Fault, RunOptions};
+use crate::record::{EvidenceWriter, Health, Metrics};
 use crate::skew::Skew;
 use crate::uses::Feature;
 
 pub(super) const NO_LEADER: &str = "the protocol reports no leader";
-
-/// The name suffixes of measurements. Unlike a counter, a measurement is meaningless without a
-/// sample.
-const UNITS: [&str; 6] = ["_ns", "_us", "_ms", "_milli", "_max", "_min"];
 
 const DISK_METRICS: [&str; 6] = [
     "records_damaged",
@@ -35,8 +32,10 @@ impl<'a> dyn Engine<'a> + '_ {
         let unavailable = env.operation_log.unavailable(ALL_TIME, env.now);
         let statuses = env.leader_roles();
         let leads = statuses.iter().any(|rank| env.metadata.statuses.contains(rank));
-        let leadership =
-            leads.then(|| Leadership::of(&env.status_changes, &env.signals, statuses, env.now));
+        let is_one_election = self.plan().ends_on.is_some();
+        let leadership = leads.then(|| {
+            Leadership::of(&env.status_changes, &env.signals, statuses, env.now, is_one_election)
+        });
         let leadership = leadership.unwrap_or_default();
         let built_in = [
             ("messages_sent", m.sent),
@@ -79,6 +78,44 @@ impl<'a> dyn Engine<'a> + '_ {
         let nodes = self.plan().nodes.iter().map(|node| (node.name.as_str(), node.role));
         let node_metrics = env.node_metrics.metrics(env.now, &nodes.collect::<Vec<_>>());
         metrics.extend(node_metrics.into_iter().map(|(name, value)| (Cow::Owned(name), value)));
+    }
+
+    /// Marks the metrics that have no data. A run with plots also stores the definitions.
+    pub(super) fn describe_metrics(&self, run: &mut Assessment, options: &RunOptions) {
+        let mut missing = self.unsampled(run);
+        let unchecked = run.unchecked.iter().map(|(name, _)| *name);
+        missing.extend(unchecked.filter(|name| run.metrics.contains_key(*name)));
+        let mut writer = EvidenceWriter(&mut run.metrics);
+        missing.iter().for_each(|name| writer.no_data(name));
+        if options.is_drawn {
+            let mut definitions = MetricDefinitions::default();
+            definitions.add_probes(self.env().metadata.probes);
+            (run.define_metrics)(&mut definitions);
+            writer.definitions(&definitions);
+        }
+    }
+
+    /// The protocol's gauges and durations that are zero for lack of a sample.
+    fn unsampled(&self, run: &Assessment) -> Vec<&'static str> {
+        let env = self.env();
+        let mut names = env.metadata.metrics.to_vec();
+        names.retain(|name| needs_sample(name) && run.metric(name) == 0);
+        if names.is_empty() {
+            return names;
+        }
+        let mut definitions = MetricDefinitions::default();
+        (run.define_metrics)(&mut definitions);
+        let rules = definitions.zero_rules();
+        let is_reported = |name: &str| {
+            run.computed.contains(&name)
+                || env.metrics.get(name).is_some()
+                || name.strip_suffix("_max").is_some_and(|gauge| env.gauges.get(gauge).is_some())
+        };
+        names.retain(|name| match rules.iter().rfind(|(of, _)| of == name) {
+            Some((_, is_value)) => !is_value,
+            None => !is_reported(name),
+        });
+        names
     }
 
     /// Returns the leadership metrics that do not apply to this protocol, and the reason.

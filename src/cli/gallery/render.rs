@@ -8,6 +8,7 @@ use rehearsal_reports::comparison::comparison;
 use rehearsal_reports::gallery::{DemoOutcome, DemoRun, Measurement, Value, diagram};
 use rehearsal_reports::{Reproduce, report, with_introduction};
 use rehearsal_scenarios::{Loaded, Variants};
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::plan::RunOptions;
 use rehearsal_sim::record::{RunSummary, RunVerdict};
 
@@ -167,5 +168,8 @@ fn measured(
         })
     };
     let values = all.iter().map(value).collect::<Result<Vec<_>, _>>()?;
-    Ok(Measurement { name: name.clone(), values })
+    // The values carry their own unit, so drop one that ends the gallery's label.
+    let mut definitions = MetricDefinitions::default();
+    definitions.set_label(key, name);
+    Ok(Measurement { name: definitions.get(key).label, values })
 }

@@ -5,6 +5,7 @@ use std::fmt::{self, Write as _};
 use rehearsal_experiments::sweep::{Median, Summary};
 use rehearsal_experiments::table::{Column, line};
 use rehearsal_scenarios::library;
+use rehearsal_sim::metrics::MetricDefinition;
 
 use super::table::{self, NUMBER};
 use crate::cli::print::{self, BOLD, DIM, GREEN, PLAIN, RED};
@@ -58,7 +59,7 @@ pub(super) fn text(out: &mut String, summary: &Summary, limit: Option<usize>) ->
     if let Some(note) = version_note(summary) {
         writeln!(out, "{note}")?;
     }
-    let medians = against.medians.iter().filter(|one| limit.is_none() || one.difference != 0);
+    let medians = against.shown.iter().filter(|one| limit.is_none() || one.difference != 0);
     let medians: Vec<&Median> = medians.take(limit.unwrap_or(usize::MAX)).collect();
     if medians.is_empty() {
         return Ok(());
@@ -67,12 +68,15 @@ pub(super) fn text(out: &mut String, summary: &Summary, limit: Option<usize>) ->
         writeln!(out, "  the seed ranges differ; each median covers all seeds of its sweep")?;
     }
     let names = medians.iter().map(|median| median.name.as_str());
-    let columns = [Column::left(0, table::name_width(names)), NUMBER, NUMBER, Column::right(1, 12)];
+    let columns =
+        [Column::left(0, table::name_width(summary, names)), NUMBER, NUMBER, Column::right(1, 12)];
     writeln!(out, "{}", line(&columns, &["medians", "before", "now", "difference"]))?;
     for median in medians {
-        let name = table::name(&median.name);
-        let [old, new] = [median.old, median.new].map(|value| table::value(value, median.unit));
-        let difference = difference(median);
+        let metric = summary.definitions.get(&median.name);
+        let name = &console::escape_controls(&metric.heading());
+        let [old, new] =
+            [median.old, median.new].map(|value| table::metric_value(&metric, value, median.unit));
+        let difference = difference(&metric, median);
         let (dim, plain) = if median.difference == 0 { (DIM, PLAIN) } else { ("", "") };
         writeln!(out, "{dim}{}{plain}", line(&columns, &[name, &old, &new, &difference]))?;
     }
@@ -96,10 +100,10 @@ pub(super) fn seed_list(seeds: &[u64]) -> String {
     }
 }
 
-fn difference(median: &Median) -> String {
+fn difference(metric: &MetricDefinition, median: &Median) -> String {
     match median.difference {
         0 => "same".to_owned(),
-        less @ ..0 => table::value(less, median.unit),
-        more => format!("+{}", table::value(more, median.unit)),
+        less @ ..0 => table::metric_value(metric, less, median.unit),
+        more => format!("+{}", table::metric_value(metric, more, median.unit)),
     }
 }

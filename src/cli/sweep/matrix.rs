@@ -14,7 +14,7 @@ use crate::cli::results::{PAGE, ResultsDir};
 use crate::cli::variants::matrix::{
     OutputAxis, OutputPoint, report_axis, report_theory, value_indexes,
 };
-use crate::cli::variants::{Page, points_table, violated_properties};
+use crate::cli::variants::{Page, answer_line, points_table, violated_properties};
 use crate::cli::{Exit, Failure, console, run};
 
 /// The object that `--json` prints and `matrix.json` holds.
@@ -78,7 +78,8 @@ pub(super) fn main(job: &Job<'_>) -> Result<Exit, Failure> {
         html: overview.page(),
         plots: overview.plots(),
         json: serde_json::to_string(&output).expect("a summary is plain data"),
-        text: (!args.output.json).then(|| text(args, &output, &summaries, points.len())),
+        text: (!args.output.json)
+            .then(|| text(args, &output, &summaries, points.len(), &overview.answer())),
     }
     .introduced(&crate::cli::variants::introduction(points));
     let junit = junit::save(args.output.junit.as_deref(), "sweep", &suites);
@@ -94,6 +95,7 @@ fn text(
     output: &Output<'_>,
     summaries: &[(&Point, Summary)],
     planned: usize,
+    answer: &str,
 ) -> String {
     let mut rows =
         vec![["point", "settings", "passed", "failed", "inconclusive"].map(String::from).to_vec()];
@@ -116,11 +118,12 @@ fn text(
     }
     let [passed, failed, inconclusive] = counts.map(print::grouped);
     let top = format!(
-        "{}  {BOLD}{}{PLAIN}{}\n{} of {planned} points · seeds {}..{} · {passed} passed, {failed} failed, \
+        "{}  {BOLD}{}{PLAIN}{}\n{}{} of {planned} points · seeds {}..{} · {passed} passed, {failed} failed, \
          {inconclusive} inconclusive\n{DIM}digest over all points {digest}{PLAIN}\n{}\n",
         print::badge(output.verdict),
         console::escape_controls(output.title),
         args.scenario.overrides(),
+        answer_line(answer),
         summaries.len(),
         output.seeds[0],
         output.seeds[1],

@@ -210,10 +210,12 @@ impl Finished<'_> {
             (&self.summary, code.as_deref(), args.scenario.overrides());
         let mut text = String::new();
         let written =
-            table::head(&mut text, summary, &overrides).and_then(|()| match args.output.verbose {
-                true => table::details(&mut text, summary, self.is_idle, first.as_ref(), code),
-                false => {
-                    short::details(&mut text, self, args.output.failures, first.as_mut(), code)
+            table::head(&mut text, summary, &overrides, &self.report.answer()).and_then(|()| {
+                match args.output.verbose {
+                    true => table::details(&mut text, summary, self.is_idle, first.as_ref(), code),
+                    false => {
+                        short::details(&mut text, self, args.output.failures, first.as_mut(), code)
+                    }
                 }
             });
         written.expect("writing to a String cannot fail");

@@ -22,6 +22,7 @@ pub(super) fn report(loaded: &Loaded, summary: &mut Summary, command: String) ->
     report.steady_state = data.steady_state;
     report.violated = data.violated.into_iter().collect();
     report.key_figures = data.key_figures;
+    report.definitions.clone_from(&summary.definitions);
     report.samples = data.distributions.into_iter().map(sample).collect();
     let failure =
         |run: &Outcome| (variants::failure(&run.head, run.reproduce.clone()), run.minimal.clone());
@@ -39,13 +40,7 @@ pub(super) fn report(loaded: &Loaded, summary: &mut Summary, command: String) ->
 }
 
 fn sample(Distribution { band, counts }: Distribution) -> Sample {
-    let (key, divisor) = match (band.name.as_str(), band.unit) {
-        (_, Unit::MilliPerS) => ("ok_per_s", 1e3),
-        ("operations_failed", _) => ("failed", 1.0),
-        ("operations_unknown", _) => ("unknown", 1.0),
-        ("virtual_ns", _) => ("simulated_time_ns", 1.0),
-        (name, _) => (name, 1.0),
-    };
+    let divisor = if band.unit == Unit::MilliPerS { 1e3 } else { 1.0 };
     let counts = counts.into_iter().map(|(value, runs)| (value as f64 / divisor, runs));
-    Sample::new(key, counts.collect(), band.most_seed)
+    Sample::new(&band.name, counts.collect(), band.most_seed)
 }

@@ -9,8 +9,6 @@ use rehearsal_sim::record::Record;
 use super::{Finished, baseline, table};
 use crate::cli::{console, print};
 
-/// The measures that the table shows if the sweep has client operations.
-const MEASURES: [&str; 4] = ["p50_ns", "p99_ns", "throughput", "unavailable_ns"];
 /// The number of lines to reserve for the footer, from the blank line above `reproduce:` to `took`.
 const CLOSING_LINES: usize = 6;
 
@@ -35,8 +33,8 @@ pub(super) fn details(
         let coverage = coverage(summary);
         let room = print::room(&[out, &problems, &coverage], CLOSING_LINES + 2);
         let bands = bands(finished, room.max(2));
-        let width = table::name_width(bands.iter().map(|band| band.name.as_str()));
-        table::bands(out, "per run", &bands, width)?;
+        let width = table::name_width(summary, bands.iter().map(|band| band.name.as_str()));
+        table::bands(out, summary, "per run", &bands, width)?;
         out.push_str(&coverage);
     }
     out.write_str(&problems)
@@ -44,17 +42,9 @@ pub(super) fn details(
 
 /// Selects at most `limit` rows for the table: the main measures, then the protocol's key figures.
 fn bands(finished: &Finished<'_>, limit: usize) -> Vec<Band> {
-    let facts = &finished.summary.facts;
-    let find =
-        |name: &str| facts.measures.iter().chain(&facts.metrics).find(|band| band.name == name);
-    let measures: &[&str] = match find("operations_called").is_some_and(|band| band.most > 0) {
-        true => &MEASURES,
-        false => &["messages_sent"],
-    };
-    let figures = finished.report.key_figures.iter().filter_map(|(metric, label)| {
-        Some(Band { name: console::escape_controls(label), ..find(metric)?.clone() })
-    });
-    measures.iter().filter_map(|name| find(name).cloned()).chain(figures).take(limit).collect()
+    let all = finished.summary.facts.shown();
+    let find = |name| all.iter().find(|band| band.name == name).cloned();
+    finished.report.leading().into_iter().filter_map(find).take(limit).collect()
 }
 
 /// Formats the coverage line: how many checks were exercised, which were not, and how many probes

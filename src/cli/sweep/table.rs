@@ -4,18 +4,21 @@
 use std::fmt::{self, Write as _};
 
 use rehearsal_experiments::determinism::REPEAT_INTERVAL;
-use rehearsal_experiments::sweep::{Band, Hits, LATENCIES, Outcome, Summary, Unit};
+use rehearsal_experiments::sweep::{Band, Hits, Outcome, Summary, Unit};
 use rehearsal_experiments::table::{Column, line};
+use rehearsal_reports::comparison;
+use rehearsal_sim::metrics::{MetricDefinition, MetricDefinitions, NO_DATA};
 use rehearsal_sim::record::Record;
 use rehearsal_sim::time::SimTime;
 
 use super::baseline;
 use crate::cli::console;
 use crate::cli::print::{self, BOLD, DIM, PLAIN, RED, YELLOW};
+use crate::cli::variants::{answer_line, shown, shown_metric};
 
 /// The minimum and maximum width of the name column.
 const NAME_WIDTHS: (usize, usize) = (20, 40);
-pub(super) const NUMBER: Column = Column::right(1, 11);
+pub(super) const NUMBER: Column = Column::right(1, 10);
 const SEED: Column = Column::left(2, 0);
 
 /// Writes the `--verbose` output below the verdict counts. `first` is the traced rerun of the first
@@ -27,25 +30,21 @@ pub(super) fn details(
     first: Option<&Record>,
     code: Option<&str>,
 ) -> fmt::Result {
-    let facts = &summary.facts;
-    let all = facts.measures.iter().chain(&facts.metrics).map(|band| band.name.as_str());
-    let width = name_width(all.chain(summary.probes.iter().map(|hits| hits.name.as_str())));
-    let (latencies, others) = facts.measures.split_at(LATENCIES.min(facts.measures.len()));
-    if others.iter().any(|band| band.name == "operations_called" && band.most > 0) {
-        bands(out, "latency per run", latencies, width)?;
+    let mut metrics = summary.facts.shown();
+    let names = metrics.iter().map(|band| band.name.as_str());
+    let probe_widths = summary.probes.iter().map(|hits| hits.name.len().min(NAME_WIDTHS.1));
+    let width = probe_widths.fold(name_width(summary, names), usize::max);
+    let take = |name| Some(metrics.remove(metrics.iter().position(|band| band.name == name)?));
+    let mut measures: Vec<Band> = MetricDefinitions::measures().filter_map(take).collect();
+    let has_operations =
+        measures.iter().any(|band| band.name == "operations_called" && band.most > 0);
+    measures.retain(|band| has_operations || band.most > 0 || band.name == "output_per_s");
+    bands(out, summary, "measures", &measures, width)?;
+    if has_operations {
         pooled_latency(out, summary)?;
-        bands(out, "other measures", others, width)?;
-    } else {
-        let mut others = others.to_vec();
-        others.retain(|band| {
-            !band.name.starts_with("operations_")
-                && !["throughput", "unavailable_ns"].contains(&&*band.name)
-        });
-        bands(out, "measures", &others, width)?;
     }
-    if !facts.metrics.is_empty() {
-        bands(out, "metrics", &facts.metrics, width)?;
-    }
+    metrics.sort_by_key(|band| band.runs == 0);
+    bands(out, summary, "metrics", &metrics, width)?;
     evidence(out, summary)?;
     probes(out, summary, width)?;
     unreached(out, summary)?;
@@ -74,12 +73,18 @@ pub(super) fn unreached(out: &mut String, summary: &Summary) -> fmt::Result {
 
 /// Writes the header: the verdict, the digest, the warnings and the number of seeds with each
 /// verdict.
-pub(super) fn head(out: &mut String, summary: &Summary, overrides: &str) -> fmt::Result {
+pub(super) fn head(
+    out: &mut String,
+    summary: &Summary,
+    overrides: &str,
+    answer: &str,
+) -> fmt::Result {
     let facts = &summary.facts;
     let [from, to] = facts.seeds;
     let (badge, scenario) =
         (print::badge(summary.verdict()), console::escape_controls(&facts.scenario));
     writeln!(out, "{badge}  {BOLD}{scenario}{PLAIN}, seeds {from}..{to}{overrides}")?;
+    out.push_str(&answer_line(answer));
     writeln!(
         out,
         "{DIM}{} run twice and compared, one in {REPEAT_INTERVAL} · digest over all seeds {}{PLAIN}",
@@ -132,24 +137,38 @@ fn evidence(out: &mut String, summary: &Summary) -> fmt::Result {
 }
 
 /// Writes a table with the percentiles of each measure over the seeds.
-pub(super) fn bands(out: &mut String, title: &str, bands: &[Band], width: usize) -> fmt::Result {
+pub(super) fn bands(
+    out: &mut String,
+    summary: &Summary,
+    title: &str,
+    bands: &[Band],
+    width: usize,
+) -> fmt::Result {
+    let label = |band: &Band| {
+        let label = console::escape_controls(&summary.definitions.get(&band.name).heading());
+        let is_partial = (1..summary.facts.digests.len() as u64).contains(&band.runs);
+        if is_partial { format!("{label} ({})", print::counted(band.runs, "run")) } else { label }
+    };
+    let width = bands.iter().map(|band| label(band).chars().count()).fold(width, usize::max);
     let columns = |style| {
         [Column::left(0, width).styled(style), NUMBER, NUMBER, NUMBER, NUMBER, NUMBER, SEED]
     };
     let header = [title, "5 %", "median", "95 %", "min", "max", "seed of max"];
     writeln!(out, "\n{}", line(&columns(BOLD), &header))?;
     for band in bands {
-        let name = name(&band.name);
+        let metric = summary.definitions.get(&band.name);
+        let name: &str = &label(band);
         if band.runs == 0 {
             writeln!(
                 out,
                 "{}",
-                line(&[Column::left(0, width), NUMBER.styled(DIM)], &[name, "none"])
+                line(&[Column::left(0, width), NUMBER.styled(DIM)], &[name, NO_DATA])
             )?;
             continue;
         }
         let cells = [band.p5, band.median, band.p95, band.least, band.most];
-        let [p5, median, p95, least, most] = cells.map(|cell| value(cell, band.unit));
+        let [p5, median, p95, least, most] =
+            cells.map(|cell| metric_value(&metric, cell, band.unit));
         let seed = band.most_seed.map_or("-".to_owned(), |seed| seed.to_string());
         writeln!(out, "{}", line(&columns(""), &[name, &p5, &median, &p95, &least, &most, &seed]))?;
     }
@@ -219,38 +238,28 @@ fn share(part: u64, all: u64) -> String {
     }
 }
 
-/// The display name of a measure or metric: `p999_ns` is shown as `p99.9`.
-pub(super) fn name(name: &str) -> &str {
-    match name {
-        "p50_ns" => "p50",
-        "p90_ns" => "p90",
-        "p99_ns" => "p99",
-        "p999_ns" => "p99.9",
-        "max_ns" => "max",
-        "throughput" => "ok per second",
-        "unavailable_ns" => "unavailable",
-        "virtual_ns" => "simulated time",
-        name => name,
+/// The width of a column that holds the labels of `names`.
+pub(super) fn name_width<'n>(summary: &Summary, names: impl Iterator<Item = &'n str>) -> usize {
+    let widths = names.map(|name| summary.definitions.get(name).heading().chars().count());
+    widths.max().unwrap_or(0).clamp(NAME_WIDTHS.0, NAME_WIDTHS.1)
+}
+
+/// Formats a value that a sweep stores in `unit` as the metric's definition requires.
+pub(super) fn metric_value(metric: &MetricDefinition, stored: i64, unit: Unit) -> String {
+    match unit {
+        Unit::Count if metric.unit != "count" => shown_metric(metric, Some(stored as f64)),
+        _ => value(stored, unit),
     }
 }
 
-/// The width of a column that holds the display names of `names`.
-pub(super) fn name_width<'n>(names: impl Iterator<Item = &'n str>) -> usize {
-    let longest = names.map(|text| name(text).chars().count()).max().unwrap_or(0);
-    longest.clamp(NAME_WIDTHS.0, NAME_WIDTHS.1)
-}
-
 /// Formats a value in its unit for the terminal.
-pub(super) fn value(value: i64, unit: Unit) -> String {
+fn value(value: i64, unit: Unit) -> String {
     let sign = if value < 0 { "-" } else { "" };
     let size = value.unsigned_abs();
     let text = match unit {
         Unit::Ns => print::rounded(size),
         Unit::Count => print::grouped(size),
-        Unit::MilliPerS => {
-            let tenths = size.saturating_add(50) / 100;
-            format!("{}.{}", print::grouped(tenths / 10), tenths % 10)
-        }
+        Unit::MilliPerS => shown(comparison::Unit::Rate, size as f64 / 1e3),
     };
     format!("{sign}{text}")
 }
@@ -301,8 +310,8 @@ mod tests {
         assert_eq!(value(-1_234_567, Unit::Ns), "-1.23ms");
         assert_eq!(value(0, Unit::Ns), "0s");
         assert_eq!(value(12_345, Unit::Count), "12 345");
-        assert_eq!(value(499_949, Unit::MilliPerS), "499.9");
-        assert_eq!(value(-50, Unit::MilliPerS), "-0.1");
+        assert_eq!(value(499_949, Unit::MilliPerS), "500");
+        assert_eq!(value(-50, Unit::MilliPerS), "-0.05");
         assert_eq!(value(i64::MIN, Unit::Count), "-9 223 372 036 854 775 808");
         assert_eq!(two_digits(4_849_999), "4.8ms");
         assert_eq!((two_digits(0), two_digits(7)), ("0s".to_owned(), "7ns".to_owned()));

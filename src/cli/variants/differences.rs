@@ -1,14 +1,16 @@
 //! Converts paired statistics into the rows of a comparison report.
 
+use std::collections::BTreeMap;
+
 use rehearsal_experiments::compare;
 use rehearsal_experiments::statistics::{Direction, Paired};
 use rehearsal_reports::comparison::{
     Comparison, Difference, Interval, MEASURES, Unit, Variant, Verdict,
 };
-use rehearsal_sim::metrics::is_span;
+use rehearsal_sim::metrics::{MetricDefinitions, is_span};
+use rehearsal_sim::record::RunSummary;
 
-/// Computes the paired differences between two variants: the standard measures first, then the
-/// protocol's metrics.
+/// The `differences` of the JSON output: the measures of operations, then the metrics as stored.
 pub(crate) fn differences(a: &Variant, b: &Variant) -> Vec<Difference> {
     let measures = MEASURES.iter().filter_map(|measure| {
         Some(row(measure.name, measure.unit, &compare::difference(&a.heads, &b.heads, measure.of)?))
@@ -20,19 +22,29 @@ pub(crate) fn differences(a: &Variant, b: &Variant) -> Vec<Difference> {
     measures.chain(metrics).collect()
 }
 
-/// Reorders a comparison of runs without client operations: removes the measures of operations, and
-/// moves the key figures to the top.
-pub(crate) fn lead_with_key_figures(comparison: &mut Comparison) {
-    let figures = comparison.key_figures();
-    let rows = &mut comparison.differences;
-    rows.retain(|row| {
-        MEASURES.iter().all(|one| one.name != row.name || one.key == "messages_sent")
-    });
-    for (metric, _) in figures.iter().rev() {
-        if let Some(index) = rows.iter().position(|row| row.name == *metric) {
-            rows[..=index].rotate_right(1);
+/// The differences to show, over the seeds in which both candidates have data: the measures of the
+/// work and the key figures first, then the rest. Metrics that are always zero are omitted.
+pub(crate) fn measured(comparison: &Comparison) -> Vec<Difference> {
+    let (a, b) = (&comparison.variants[0].heads, &comparison.variants[1].heads);
+    let mut pairs: BTreeMap<&str, Vec<(f64, f64)>> = BTreeMap::new();
+    for (a, b) in a.iter().map(RunSummary::values).zip(b.iter().map(RunSummary::values)) {
+        for (name, a) in a {
+            pairs.entry(name).or_default().extend(b.get(name).map(|b| (a, *b)));
         }
     }
+    let (definitions, mut keys) = (comparison.definitions(), comparison.leading());
+    keys.extend(MetricDefinitions::measures().map(str::to_owned));
+    keys.extend(pairs.keys().map(|key| (*key).to_owned()));
+    let difference = |key: &String| {
+        let is_standard = MetricDefinitions::measures().any(|measure| measure == key);
+        let all = pairs.remove(key.as_str());
+        let all = all.filter(|all| is_standard || all.iter().any(|pair| *pair != (0.0, 0.0)))?;
+        let metric = definitions.get(key);
+        let all: Vec<_> = all.iter().map(|(a, b)| (metric.scaled(*a), metric.scaled(*b))).collect();
+        let name = MEASURES.iter().find(|one| one.key == key).map_or(key.as_str(), |one| one.name);
+        Some(row(name, Unit::of(&metric), &Paired::of(&all)?))
+    };
+    keys.iter().filter_map(difference).collect()
 }
 
 fn row(name: &str, unit: Unit, paired: &Paired) -> Difference {

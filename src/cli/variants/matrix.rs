@@ -8,17 +8,16 @@ use std::sync::Arc;
 
 use rehearsal_experiments::compare::{Arrivals, default_seeds};
 use rehearsal_experiments::table::table;
-use rehearsal_reports::comparison::{Axis, Comparison, Measure, Theory, Unit, Variant, measure};
+use rehearsal_reports::comparison::{Axis, Comparison, Theory, Variant};
 use rehearsal_scenarios::validation::Formula;
 use rehearsal_scenarios::{Loaded, Point, Variants};
-use rehearsal_sim::metrics::is_span;
-use rehearsal_sim::record::{Record, RunSummary};
+use rehearsal_sim::record::RunSummary;
 use serde::Serialize;
 use serde_json::Value;
 
 use super::{
     Candidate, Page, VariantJson, early_stop_warning, exit, failures, idle_warning, key,
-    points_table, run_all, shown, verdict,
+    points_table, run_all, shown_metric, verdict,
 };
 use crate::cli::export::Export;
 use crate::cli::open::Open;
@@ -28,12 +27,10 @@ use crate::cli::{Exit, Failure, console, options};
 
 /// The number of seeds for each point if `--seeds` is not given.
 const DEFAULT_SEEDS: u64 = 10;
-/// The measures that the terminal table shows.
-const TABLE_MEASURES: [&str; 7] =
-    ["ok_per_s", "p50_ns", "p99_ns", "p999_ns", "unavailable_ns", "failed", "unknown"];
 /// The measures that the table keeps when it also has columns for the protocol's highlighted
 /// metrics.
-const ESSENTIAL_MEASURES: [&str; 2] = ["ok_per_s", "p99_ns"];
+const ESSENTIAL_MEASURES: [&str; 5] =
+    ["active_ok_per_s", "p99_ns", "output_per_s", "latency_p99_ns", "recovery_ns"];
 /// The maximum number of failing or inconclusive runs that `--verbose` describes.
 const MAX_FAILURES: usize = 5;
 /// The width at which a setting's value is truncated in the table.
@@ -222,6 +219,7 @@ fn text(comparison: &Comparison, overrides: &str, digest: &str, verbose: bool) -
     let (badge, title) =
         (print::badge(verdict(variants)), console::escape_controls(&comparison.title));
     let mut top = format!("{badge}  {BOLD}{title}{PLAIN}{overrides}\n");
+    top += &super::answer_line(&comparison.answer());
     let runs: usize = variants.iter().map(|variant| variant.heads.len()).sum();
     top += &format!(
         "{DIM}{} · {} · seeds {first}..{end} · {} · digest {digest}{PLAIN}\n",
@@ -256,27 +254,42 @@ fn text(comparison: &Comparison, overrides: &str, digest: &str, verbose: bool) -
 /// lines for both.
 fn tables(comparison: &Comparison, room: Option<usize>) -> String {
     let variants = &comparison.variants;
-    let differing = differing_figures(comparison);
-    let fits_both = room.is_none_or(|room| 2 * variants.len() + 3 <= room);
-    let (measures, figures, separate) = if !has_operations(variants) {
-        (Vec::new(), comparison.key_figures(), Vec::new())
-    } else if fits_both || differing.is_empty() {
-        (TABLE_MEASURES.map(measure).to_vec(), Vec::new(), differing)
-    } else {
-        (ESSENTIAL_MEASURES.map(measure).to_vec(), differing, Vec::new())
-    };
-    let mut rows = vec![heading(comparison, &measures)];
-    rows.extend(variants.iter().map(|variant| row(comparison, variant, &measures)));
-    add_figures(&mut rows, variants, figures);
-    let active = |variant: &Variant| variant.median(Record::ACTIVE_THROUGHPUT);
-    if variants.iter().any(|variant| active(variant).is_some()) {
-        rows[0].push("active ok/s".to_owned());
-        for (row, variant) in rows[1..].iter_mut().zip(variants) {
-            row.push(
-                active(variant).map_or("-".into(), |milli| shown(Unit::Rate, milli as f64 / 1e3)),
-            );
+    let (definitions, leading) = (comparison.definitions(), comparison.leading());
+    let spreads: Vec<_> = variants.iter().map(Variant::spreads).collect();
+    let medians = |key: &str| Vec::from_iter(spreads.iter().map(|all| Some(all.get(key)?.median)));
+    let add_columns = |rows: &mut [Vec<String>], keys: &[&str]| {
+        for metric in keys.iter().map(|key| definitions.get(key)) {
+            rows[0].push(console::escape_controls(&metric.heading()));
+            for (row, median) in rows[1..].iter_mut().zip(medians(&metric.name)) {
+                row.push(shown_metric(&metric, median));
+            }
         }
+    };
+    let figures = comparison.key_figures();
+    let is_figure = |key: &&str| {
+        !key.starts_with("latency_p") && figures.iter().any(|(metric, _)| metric == key)
+    };
+    let (mut separate, mut measures): (Vec<_>, Vec<_>) =
+        leading.iter().map(String::as_str).partition(is_figure);
+    if measures.is_empty() {
+        measures.append(&mut separate);
+    } else {
+        let throughput = measures[0];
+        if let Some(p99) = measures.iter().position(|key| *key == "p99_ns") {
+            measures.insert(p99 + 1, "p999_ns");
+        }
+        measures.extend(measures.contains(&"failed").then_some("unknown"));
+        measures
+            .retain(|key| *key == throughput || medians(key).iter().any(|one| *one != Some(0.0)));
+        separate.retain(|key| medians(key).windows(2).any(|pair| pair[0] != pair[1]));
     }
+    if !separate.is_empty() && room.is_some_and(|room| 2 * variants.len() + 3 > room) {
+        measures.retain(|key| ESSENTIAL_MEASURES.contains(key));
+        measures.append(&mut separate);
+    }
+    let mut rows = vec![heading(comparison)];
+    rows.extend(variants.iter().map(|variant| row(comparison, variant)));
+    add_columns(&mut rows, &measures);
     let mut left = vec![false];
     left.extend(comparison.axes.iter().map(|_| true));
     left.push(true);
@@ -288,50 +301,22 @@ fn tables(comparison: &Comparison, room: Option<usize>) -> String {
     }
     let mut rows = vec![vec!["point".to_owned()]];
     rows.extend(variants.iter().map(|variant| vec![variant.label.clone()]));
-    add_figures(&mut rows, variants, separate);
+    add_columns(&mut rows, &separate);
     text + "\n" + &table(&vec![false; rows[0].len()], &rows)
 }
 
-/// Appends a column of medians for each of `figures`, the protocol's highlighted metrics.
-fn add_figures(rows: &mut [Vec<String>], variants: &[Variant], figures: Vec<(String, String)>) {
-    for (metric, label) in figures {
-        rows[0].push(console::escape_controls(&label));
-        let unit = if is_span(&metric) { Unit::Span } else { Unit::Count };
-        for (row, variant) in rows[1..].iter_mut().zip(variants) {
-            row.push(
-                variant.median(&metric).map_or("-".into(), |median| shown(unit, median as f64)),
-            );
-        }
-    }
-}
-
-/// The protocol's highlighted metrics whose values differ between points, such as lost records.
-fn differing_figures(comparison: &Comparison) -> Vec<(String, String)> {
-    let (variants, mut figures) = (&comparison.variants, comparison.key_figures());
-    figures.retain(|(metric, _)| {
-        variants
-            .windows(2)
-            .any(|pair| pair[0].median(metric).unwrap_or(0) != pair[1].median(metric).unwrap_or(0))
-    });
-    figures
-}
-
-fn heading(comparison: &Comparison, measures: &[&Measure]) -> Vec<String> {
+fn heading(comparison: &Comparison) -> Vec<String> {
     let mut row = vec!["point".to_owned()];
     row.extend(comparison.axes.iter().map(|axis| console::escape_controls(&axis.key)));
     row.push("runs".to_owned());
-    row.extend(measures.iter().map(|measure| measure.name.to_owned()));
     row
 }
 
-fn row(comparison: &Comparison, variant: &Variant, measures: &[&Measure]) -> Vec<String> {
+fn row(comparison: &Comparison, variant: &Variant) -> Vec<String> {
     let mut row = vec![variant.label.clone()];
     let settings = comparison.axes.iter().zip(&variant.values);
     row.extend(settings.map(|(axis, at)| setting(axis, *at)));
     row.push(verdicts(variant));
-    row.extend(measures.iter().map(|measure| {
-        variant.spread(measure).map_or("-".to_owned(), |spread| shown(measure.unit, spread.median))
-    }));
     row
 }
 

@@ -18,6 +18,7 @@ use rehearsal_reports::comparison::{
 };
 use rehearsal_reports::export::ExportedPlot;
 use rehearsal_scenarios::{Loaded, Report};
+use rehearsal_sim::metrics::{MetricDefinition, NO_DATA};
 use rehearsal_sim::record::Narration;
 use rehearsal_sim::record::{Record, RunSummary, RunVerdict};
 use rehearsal_sim::simulation::Digest;
@@ -55,7 +56,7 @@ pub(crate) struct Candidate {
 /// The summary of one run, with its time series if the run is plotted.
 struct VariantRun {
     head: RunSummary,
-    course: Option<TimeSeries>,
+    courses: Vec<TimeSeries>,
 }
 
 /// Runs every candidate with every seed.
@@ -68,7 +69,9 @@ pub(crate) fn run_all(
     let extract = |record: Record| {
         let is_whole = record.head.virtual_ns >= record.duration_ns;
         let is_plotted = record.head.seed - seeds.start < plotted && is_whole;
-        VariantRun { course: is_plotted.then(|| TimeSeries::of(&record)), head: record.head }
+        let courses =
+            is_plotted.then(|| [Some(TimeSeries::of(&record)), TimeSeries::of_output(&record)]);
+        VariantRun { courses: courses.into_iter().flatten().flatten().collect(), head: record.head }
     };
     let loaded: Vec<&Loaded> = candidates.iter().map(|candidate| &candidate.loaded).collect();
     let runs = compare::run(&loaded, seeds, options, extract)?;
@@ -77,9 +80,9 @@ pub(crate) fn run_all(
 
 fn variant(candidate: &Candidate, runs: Vec<VariantRun>) -> Variant {
     let (mut heads, mut courses) = (Vec::new(), Vec::new());
-    for VariantRun { head, course } in runs {
+    for VariantRun { head, courses: own } in runs {
         heads.push(head);
-        courses.extend(course);
+        courses.extend(own);
     }
     let broken = |head: &RunSummary| failure(head, candidate.scenario.reproduce(head));
     let with = |verdict| heads.iter().filter(move |head| head.verdict == verdict);
@@ -164,6 +167,8 @@ pub(crate) struct VariantJson {
     measures: BTreeMap<&'static str, Option<Percentiles>>,
     /// Each metric's median over the seeds.
     metrics: BTreeMap<String, i64>,
+    /// The measures of the work, and each metric for which some run has no data, over the other runs.
+    measured: BTreeMap<String, Option<Percentiles>>,
     evidence: Totals,
     failures: Vec<Failed>,
     reproduce: String,
@@ -196,7 +201,15 @@ impl VariantJson {
             what: one.what.clone(),
             reproduce: one.reproduce.clone(),
         };
-        let heads = &variant.heads;
+        let (heads, spreads) = (&variant.heads, variant.spreads());
+        let mut measured = BTreeMap::new();
+        for head in heads {
+            let mut names = head.metrics_without_data();
+            names.extend(head.work_measures().iter().map(|(name, _)| *name));
+            for name in names {
+                measured.insert(name.to_owned(), spreads.get(name).copied().map(numbers));
+            }
+        }
         VariantJson {
             protocol: variant.protocol.clone(),
             verdict: verdict(std::slice::from_ref(variant)),
@@ -206,6 +219,7 @@ impl VariantJson {
             legally_stuck: heads.iter().filter(|head| head.legally_stuck.is_some()).count() as u64,
             measures: measures.collect(),
             metrics: medians(variant),
+            measured,
             evidence: Totals::over(heads),
             failures: variant.failures.iter().map(failure).collect(),
             reproduce: variant.reproduce.clone(),
@@ -294,6 +308,16 @@ impl Page {
         export.write(&self.plots, self.text.is_none())?;
         Ok(page)
     }
+}
+
+/// Formats the sentence that opens a page for the terminal.
+pub(crate) fn answer_line(answer: &str) -> String {
+    console::escape_controls(&answer.replace('\u{a0}', " ")) + "\n"
+}
+
+/// Formats a metric's stored value for the terminal, or its absence.
+pub(crate) fn shown_metric(metric: &MetricDefinition, value: Option<f64>) -> String {
+    value.map_or(NO_DATA.to_owned(), |value| shown(Unit::of(metric), metric.scaled(value)))
 }
 
 /// Formats a number in its unit for the terminal.

@@ -34,6 +34,7 @@ fn assert_matches_this_process(command: &mut Command, loaded: &Loaded) {
     let head = run(loaded, 1).head;
     let mut expected = json!(head);
     expected["metrics"] = head.counters().collect();
+    expected["metrics_without_data"] = head.metrics_without_data().into();
     expected["headline"] = head.headline().into();
     expected["warnings"] = head.warnings().iter().map(ToString::to_string).collect();
     expected["evidence"] =

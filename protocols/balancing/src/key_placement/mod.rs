@@ -36,6 +36,7 @@ mod table;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::invariant::Invariant;
 use rehearsal_sim::kinds;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     self, Boot, Input, NodeId, Probe, Protocol, Reachability, explorable,
 };
@@ -220,5 +221,9 @@ impl Protocol for KeyPlacement {
         let mut servers = (0..).zip(reach.roles).filter(is_server).map(|(id, _)| NodeId(id));
         let none_is_up = !servers.any(|server| (reach.up)(server));
         none_is_up.then(|| "one cache is needed, and all are down".to_owned())
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(include_str!("metrics.txt"));
     }
 }

@@ -7,19 +7,8 @@ use rehearsal_protocols_common::roles::Role;
 use super::Fx;
 use super::table::{Table, choose, hash};
 
-/// Places the sample keys, which start at `first`, and reports the metrics below. `owners` holds
+/// Places the sample keys, which start at `first`, and reports their metrics. `owners` holds
 /// each key's cache from the previous survey, and is updated.
-///
-/// | Metric | Meaning |
-/// |---|---|
-/// | `surveyed` | sample keys |
-/// | `moved` | keys whose cache changed since the previous survey |
-/// | `moved_needlessly` | moved keys whose old and new cache were live in both surveys |
-/// | `forwarded` | keys that were not placed on their first candidate |
-/// | `passed_on` | candidates that those keys skipped, in total |
-/// | `squares` | sum of the squared key counts of the caches, from which the variance follows |
-/// | `fullest_max` | largest key count of a cache |
-/// | `keys` | key count of each cache |
 pub(super) fn measure(
     table: &Table,
     servers: &[Server],

@@ -116,6 +116,7 @@ mod slots;
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::invariant::Invariant;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     self, Boot, ConnectionEvent, Input, Kinds, NodeId, Probe, Protocol, RoleInfo, explorable,
 };
@@ -324,6 +325,10 @@ impl Protocol for LoadBalancing {
             LoadBalancing::Balancer(balancer) => balancer.view(view),
             LoadBalancing::Client(client) => client.view(view),
         }
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(include_str!("metrics.txt"));
     }
 }
 

@@ -41,6 +41,7 @@ use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::authoring::{Checks, recover};
 use rehearsal_sim::declare;
 use rehearsal_sim::effects::Effects;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     self, Boot, ConnectionEvent, Input, NodeId, Protocol, Reachability, RoleInfo, explorable,
 };
@@ -290,6 +291,10 @@ impl Protocol for Services {
         let deployments = config.graph.services.iter().filter_map(|one| one.deployment.as_ref());
         run.scheduled("rollouts", deployments.flat_map(|one| one.rollouts.iter().copied()));
         hide_unused_figures(config, run);
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(include_str!("metrics.txt"));
     }
 }
 

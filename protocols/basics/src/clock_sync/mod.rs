@@ -19,6 +19,7 @@ use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::invariant::Invariant;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     self, Boot, ConfigDiagnostic, Input, NodeId, Probe, Protocol, RoleInfo, explorable,
 };
@@ -285,6 +286,10 @@ impl Protocol for ClockSync {
             view.field("offset_ns", format!("{:?}", client.offset));
             view.field("samples", client.samples.len());
         }
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(include_str!("metrics.txt"));
     }
 }
 

@@ -25,6 +25,7 @@ use rehearsal_protocols_common::{limits, retry};
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::invariant::Invariant;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{self, Boot, Input, NodeId, Probe, Protocol, RoleInfo, explorable};
 use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::time::Span;
@@ -198,6 +199,10 @@ impl Protocol for Ping {
                 view.list("waiting", waiting.keys());
             }
         }
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(include_str!("metrics.txt"));
     }
 }
 

@@ -32,6 +32,7 @@ use std::collections::BTreeMap;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::invariant::Invariant;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{self, Boot, Input, NodeId, Probe, Protocol, RoleInfo, explorable};
 use rehearsal_sim::service::Outcome;
 use rehearsal_sim::simulation::Digest;
@@ -276,6 +277,10 @@ impl Protocol for Transfer {
                 view.field("packets", received_set::total(files));
             }
         }
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(include_str!("metrics.txt"));
     }
 }
 

@@ -87,6 +87,7 @@ use std::sync::Arc;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::invariant::Invariant;
 use rehearsal_sim::kinds;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     self, Boot, Input, NodeStatus, Probe, Protocol, Reachability, RoleInfo, explorable,
 };
@@ -262,5 +263,10 @@ impl<M: Machine> Protocol for MultiPaxos<M> {
         let servers = reach.roles.iter().filter(|role| **role == Role::Server).count();
         let needed = reach.config.quorums(servers).larger();
         quorum::missing(reach, (Role::Server, DAMAGED), Role::Server, needed)
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(rehearsal_protocols_common::leader_client::METRICS);
+        metrics.add(include_str!("metrics.txt"));
     }
 }

@@ -71,6 +71,7 @@ use std::fmt;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::invariant::Invariant;
 use rehearsal_sim::kinds;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     self, Boot, Input, Kinds as _, NodeStatus, Probe, Protocol, Reachability, RoleInfo, explorable,
 };
@@ -432,5 +433,9 @@ impl Protocol for Paxos {
         let acceptors = reach.roles.iter().filter(|role| **role == Role::Acceptor).count();
         let needed = reach.config.quorums(acceptors).larger();
         quorum::missing(reach, (Role::Acceptor, disk::DAMAGED), Role::Proposer, needed)
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(include_str!("metrics.txt"));
     }
 }

@@ -176,6 +176,7 @@ use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::invariant::Invariant;
 use rehearsal_sim::kinds;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     self, Boot, Input, NodeId, NodeStatus, Probe, Protocol, Reachability, RoleInfo, explorable,
 };
@@ -371,5 +372,10 @@ impl<M: Machine> Protocol for Raft<M> {
 
     fn missing_quorum(reach: &Reachability<'_, Raft<M>>) -> Option<String> {
         missing_quorum::explain(reach)
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(rehearsal_protocols_common::leader_client::METRICS);
+        metrics.add(include_str!("metrics.txt"));
     }
 }

@@ -27,6 +27,7 @@ use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::authoring::Checks;
 use rehearsal_sim::declare;
 use rehearsal_sim::effects::Effects;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     self, Boot, Input, NodeId, NodeStatus, Probe, Protocol, Reachability, RoleInfo,
 };
@@ -187,5 +188,9 @@ impl Protocol for Akka {
         if run.metric("singleton_starts") < 2 {
             run.unchecked(&["unsafe_hand_overs"], "the singleton never moved");
         }
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(include_str!("metrics.txt"));
     }
 }

@@ -33,6 +33,7 @@ use std::fmt;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::invariant::Invariant;
 use rehearsal_sim::kinds;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     self, Boot, Input, NodeId, NodeStatus, Probe, Protocol, Reachability, explorable,
 };
@@ -334,5 +335,9 @@ impl Protocol for Bank {
 
     fn missing_quorum(reach: &Reachability<'_, Bank>) -> Option<String> {
         disk::missing_server(reach, Role::Server)
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(include_str!("metrics.txt"));
     }
 }

@@ -28,6 +28,7 @@ use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::authoring::{Checks, KeyValueService};
 use rehearsal_sim::declare;
 use rehearsal_sim::effects::Effects;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     self, Boot, ConnectionEvent, Input, Kinds, NodeId, NodeStatus, Probe, Protocol, Reachability,
     RoleInfo,
@@ -230,5 +231,10 @@ impl Protocol for Consul {
         require(run, &["nodes_failed", "nodes_left"], "elections", "no leader was elected");
         let of_locks = ["locks_lost", "lock_delay_rejections"];
         require(run, &of_locks, "locks_acquired", "the lock was never acquired");
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.include::<replica::Raft>();
+        metrics.add(include_str!("metrics.txt"));
     }
 }

@@ -18,7 +18,7 @@ use super::message::RaftMessage;
 use super::state::State;
 use super::{Consul, Fx, Record, Role, Timer};
 
-type Raft = raft::Raft<State>;
+pub(super) type Raft = raft::Raft<State>;
 
 #[derive(Debug)]
 pub(super) struct Replica {

@@ -19,6 +19,7 @@ use rehearsal_sim::effects::Effects;
 use rehearsal_sim::embed::Embeds;
 use rehearsal_sim::invariant::Invariant;
 use rehearsal_sim::kinds;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     self, Boot, Input, NodeStatus, Probe, Protocol, Reachability, RoleInfo,
 };
@@ -211,5 +212,10 @@ impl Protocol for Controller {
             state: &state,
             passes,
         })
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.include::<Raft>();
+        metrics.add(include_str!("metrics.txt"));
     }
 }

@@ -17,6 +17,7 @@ use rehearsal_protocols_common::swim::{self, Swim};
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::authoring::{Checks, Peer};
 use rehearsal_sim::effects::Effects;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{self, Boot, Input, NodeId, NodeStatus, Probe, Protocol};
 use rehearsal_sim::time::LocalTime;
 use rehearsal_sim::uses::{Feature, Uses};
@@ -262,5 +263,9 @@ impl Protocol for Gossip {
         }
         run.warn_metric("uninformed", "missed deliveries");
         run.warn_metric("false_positives", "false positives");
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(include_str!("metrics.txt"));
     }
 }

@@ -32,6 +32,7 @@ use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::invariant::Invariant;
 use rehearsal_sim::kinds;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     self, Boot, Input, NodeId, NodeStatus, Probe, Protocol, Reachability, RoleInfo, explorable,
 };
@@ -256,5 +257,9 @@ impl Protocol for Lock {
     fn missing_quorum(reach: &Reachability<'_, Lock>) -> Option<String> {
         disk::missing_server(reach, Role::Server)
             .or_else(|| disk::missing_server(reach, Role::Store))
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(include_str!("metrics.txt"));
     }
 }

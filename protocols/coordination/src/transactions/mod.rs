@@ -26,6 +26,7 @@ use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::authoring::recover;
 use rehearsal_sim::declare;
 use rehearsal_sim::effects::Effects;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     self, Boot, Input, NodeStatus, Probe, Protocol, Reachability, RoleInfo,
 };
@@ -172,5 +173,10 @@ impl Protocol for Transactions {
             leader_metrics.iter().for_each(|name| run.set_metric(name, 0));
             run.unchecked(&leader_metrics, "only `2pc-raft` has a leader");
         }
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.include::<replicated_log::Raft>();
+        metrics.add(include_str!("metrics.txt"));
     }
 }

@@ -13,7 +13,7 @@ use super::message::{Decision, Record};
 use super::service::TxnId;
 use super::{Fx, Role};
 
-type Raft = raft::Raft<KeyValue>;
+pub(super) type Raft = raft::Raft<KeyValue>;
 
 // The serial numbers of the Raft requests for one transaction. A commit or abort also writes its
 // serial number as the key's value, which records the decision.

@@ -85,6 +85,7 @@ mod tree;
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::authoring::{Checks, KeyValueService, recover};
 use rehearsal_sim::effects::Effects;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     self, Boot, ConnectionEvent, Input, NodeId, NodeStatus, Probe, Protocol, Reachability, RoleInfo,
 };
@@ -355,5 +356,9 @@ impl Protocol for ZooKeeper {
         if run.metric("elections") == 0 {
             run.warn("no leader was elected");
         }
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(include_str!("metrics.txt"));
     }
 }

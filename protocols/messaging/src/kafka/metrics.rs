@@ -1,4 +1,4 @@
-//! The metrics and warnings of a run. `docs/systems/kafka.md` defines them.
+//! The metrics and warnings of a run. `metrics.txt` defines the metrics.
 
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::protocol::Probe;
@@ -66,7 +66,7 @@ pub(super) const KEY_FIGURES: &[(&str, &str)] = &[
     ("records_in_flight", "records in flight"),
     ("stall_ns", "longest stall"),
     ("consumer_lag_max", "largest consumer lag"),
-    ("latency_p99_ns", "end-to-end p99"),
+    ("latency_p99_ns", "p99 end-to-end latency"),
 ];
 
 const fn probe(name: &'static str, sentence: &'static str) -> Probe {

@@ -97,6 +97,7 @@ use rehearsal_protocols_common::disk::DAMAGED;
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::authoring::{Checks, declare};
 use rehearsal_sim::effects::Effects;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     self, Boot, ConnectionEvent, Input, NodeId, NodeStatus, Probe, Protocol, Reachability, RoleInfo,
 };
@@ -265,5 +266,10 @@ impl Protocol for Kafka {
 
     fn assess(config: &Config, run: &mut Assessment) {
         metrics::assess(config, run);
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.include::<controller::Raft>();
+        metrics.add(include_str!("metrics.txt"));
     }
 }

@@ -16,6 +16,7 @@ use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::authoring::{Checks, Received, Requests, Retry, Rpc, recover};
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::history::CallId;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     self, Boot, ConnectionEvent, Input, NodeId, Protocol, Reachability, RoleInfo,
 };
@@ -241,5 +242,9 @@ impl Protocol for MessageQueue {
         if run.metric("backlog_max") == 0 {
             run.unchecked(&["backlog_max"], "no message reached the queue");
         }
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(include_str!("metrics.txt"));
     }
 }

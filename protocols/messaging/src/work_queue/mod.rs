@@ -27,6 +27,7 @@ use std::collections::VecDeque;
 use rehearsal_sim::check::model::{Keyed, QueueOp, QueueReply};
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::invariant::Invariant;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     self, Boot, Input, NodeId, NodeStatus, Probe, Protocol, Reachability, explorable,
 };
@@ -236,6 +237,10 @@ impl Protocol for WorkQueue {
 
     fn missing_quorum(reach: &Reachability<'_, WorkQueue>) -> Option<String> {
         disk::missing_server(reach, Role::Server)
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(include_str!("metrics.txt"));
     }
 }
 

@@ -29,6 +29,7 @@ use rehearsal_protocols_messaging::kafka::{self, ClientInput, Kafka};
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::authoring::recover;
 use rehearsal_sim::effects::Effects;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     self, Boot, ConnectionEvent, Input, Kinds, NodeId, NodeStatus, Protocol, RecoveredRecord,
     RoleInfo,
@@ -312,6 +313,11 @@ impl Protocol for Pipeline {
 
     fn assess(config: &Config, run: &mut Assessment) {
         accounting::assess(config, run);
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.include::<Kafka>();
+        metrics.add(include_str!("metrics.txt"));
     }
 }
 

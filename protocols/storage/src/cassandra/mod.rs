@@ -88,6 +88,7 @@ use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::authoring::ClientServer as Role;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::history::CallId;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     Boot, ConnectionEvent, Input, NodeId, NodeStatus, Probe, Protocol, Reachability,
 };
@@ -316,5 +317,9 @@ impl Protocol for Cassandra {
         run.warn_metric("shadowed_writes", "acknowledged writes lost to clock skew");
         run.warn_metric("resurrected_reads", "reads of deleted data");
         run.scheduled("node replacements", config.replace_after.into_iter());
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(include_str!("metrics.txt"));
     }
 }

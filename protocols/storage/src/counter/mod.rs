@@ -29,6 +29,7 @@ mod server;
 use rehearsal_sim::check::model::{CounterOp, CounterReply, Keyed};
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::invariant::Invariant;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     self, Boot, Input, NodeId, NodeStatus, Probe, Protocol, Reachability, explorable,
 };
@@ -266,5 +267,9 @@ impl Protocol for Counter {
 
     fn missing_quorum(reach: &Reachability<'_, Counter>) -> Option<String> {
         disk::missing_server(reach, Role::Server)
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(include_str!("metrics.txt"));
     }
 }

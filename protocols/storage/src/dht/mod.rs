@@ -20,6 +20,7 @@ use std::sync::Arc;
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::authoring::Peer;
 use rehearsal_sim::effects::Effects;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{Boot, Input, NodeId, NodeStatus, Probe, Protocol};
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::Span;
@@ -150,7 +151,7 @@ impl Protocol for Dht {
         "hops_10",
     ];
     const KEY_FIGURES: &'static [(&'static str, &'static str)] = &[
-        ("hops_mean_milli", "mean hops (thousandths)"),
+        ("hops_mean_milli", "mean hops"),
         ("wrong_lookups", "wrong lookups"),
         ("failed_lookups", "failed lookups"),
         ("timeouts", "timeouts"),
@@ -265,6 +266,10 @@ impl Protocol for Dht {
         run.warn_metric("wrong_lookups", "wrong lookups");
         run.warn_metric("missed_reads", "reads that missed a stored key");
         run.warn_metric("keys_lost", "keys lost");
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(include_str!("metrics.txt"));
     }
 }
 

@@ -19,6 +19,7 @@ use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::authoring::recover;
 use rehearsal_sim::declare;
 use rehearsal_sim::effects::Effects;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     self, Boot, Input, NodeId, NodeStatus, Probe, Protocol, Reachability, RoleInfo,
 };
@@ -144,5 +145,10 @@ impl Protocol for DisasterRecovery {
         if config.delete_at.is_some() && run.metric("deletes") == 0 {
             run.warn("the delete did not run");
         }
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(rehearsal_protocols_common::leader_client::METRICS);
+        metrics.add(include_str!("metrics.txt"));
     }
 }

@@ -13,6 +13,7 @@ use rehearsal_sim::assessment::{Assessment, JobStatus};
 use rehearsal_sim::authoring::{Checks, recover};
 use rehearsal_sim::declare;
 use rehearsal_sim::effects::Effects;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     self, Boot, ConnectionEvent, Input, NodeId, NodeStatus, Probe, Protocol, Reachability, RoleInfo,
 };
@@ -332,6 +333,10 @@ impl Protocol for Hadoop {
             run.needs_role("master");
             run.lower_bound(&["jobs_failed"], "the job did not end");
         }
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(include_str!("metrics.txt"));
     }
 }
 

@@ -27,6 +27,7 @@ use rehearsal_sim::bug::NoBugs;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::invariant::Invariant;
 use rehearsal_sim::kinds;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     self, Boot, Input, NodeId, NodeStatus, Protocol, RoleInfo, explorable,
 };
@@ -277,5 +278,10 @@ impl Protocol for PrimaryBackup {
             PrimaryBackup::Client(client) => client.view(view),
             PrimaryBackup::Damaged => {}
         }
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(rehearsal_protocols_common::leader_client::METRICS);
+        metrics.add(include_str!("metrics.txt"));
     }
 }

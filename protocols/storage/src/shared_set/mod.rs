@@ -30,6 +30,7 @@ use std::fmt;
 
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::invariant::Invariant;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     self, Boot, Input, NodeId, NodeStatus, Probe, Protocol, Reachability, explorable,
 };
@@ -243,6 +244,10 @@ impl Protocol for SharedSet {
 
     fn missing_quorum(reach: &Reachability<'_, SharedSet>) -> Option<String> {
         reach.missing_majority_without(Role::Server, disk::DAMAGED)
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(include_str!("metrics.txt"));
     }
 }
 

@@ -75,6 +75,7 @@ mod service;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::invariant::Invariant;
 use rehearsal_sim::kinds;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     self, Boot, Input, NodeId, NodeStatus, Probe, Protocol, Reachability, RoleInfo, explorable,
 };
@@ -274,5 +275,9 @@ impl Protocol for ChandyLamport {
 
     fn missing_quorum(reach: &Reachability<'_, ChandyLamport>) -> Option<String> {
         disk::missing_server(reach, Role::Process)
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(include_str!("metrics.txt"));
     }
 }

@@ -151,6 +151,7 @@ use rehearsal_sim::effects::Effects;
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::invariant::Invariant;
 use rehearsal_sim::kinds;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     self, Boot, Input, NodeId, NodeStatus, Probe, Protocol, RoleInfo, explorable,
 };
@@ -460,9 +461,9 @@ impl Protocol for Dataflow {
         ("records_read", "records read"),
         ("results", "results"),
         ("checkpoints", "checkpoints"),
-        ("checkpoint_ms_max", "longest checkpoint (ms)"),
+        ("checkpoint_ms_max", "longest checkpoint"),
         ("failures", "failures"),
-        ("lag_ms_max", "maximum lag (ms)"),
+        ("lag_ms_max", "maximum lag"),
         ("late_records", "late records"),
         ("results_repeated", "duplicate results"),
     ];
@@ -632,6 +633,10 @@ impl Protocol for Dataflow {
             Dataflow::Client(open) => view.field("open", open.len()),
             Dataflow::Damaged => {}
         }
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(include_str!("metrics.txt"));
     }
 }
 

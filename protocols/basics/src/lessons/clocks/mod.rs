@@ -30,6 +30,7 @@ use std::fmt;
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::invariant::Invariant;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     self, Boot, Input, NodeId, NodeStatus, Protocol, Reachability, RoleInfo, explorable,
 };
@@ -370,6 +371,10 @@ impl Protocol for Clocks {
 
     fn missing_quorum(reach: &Reachability<'_, Clocks>) -> Option<String> {
         disk::missing_server(reach, Role::Process)
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(include_str!("metrics.txt"));
     }
 }
 

@@ -26,6 +26,7 @@ mod invariants;
 use rehearsal_protocols_common::limits;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::invariant::Invariant;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     self, Boot, ConfigDiagnostic, Input, NodeId, Protocol, RoleInfo, explorable,
 };
@@ -263,6 +264,10 @@ impl Protocol for Heartbeat {
         if let Heartbeat::Watcher(watcher) = self {
             watcher.view(view);
         }
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(include_str!("metrics.txt"));
     }
 }
 

@@ -30,6 +30,7 @@ use rehearsal_sim::check::model::{Counter, CounterOp, CounterReply, Keyed};
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::invariant::Invariant;
+use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{
     self, Boot, ConfigDiagnostic, Input, NodeId, NodeStatus, Probe, Protocol, Reachability,
     explorable,
@@ -360,5 +361,9 @@ impl Protocol for Rpc {
 
     fn missing_quorum(reach: &Reachability<'_, Rpc>) -> Option<String> {
         disk::missing_server(reach, Role::Server)
+    }
+
+    fn define_metrics(metrics: &mut MetricDefinitions) {
+        metrics.add(include_str!("metrics.txt"));
     }
 }

@@ -233,7 +233,7 @@ fn timer_bugs_affect_failover_time_but_not_safety() {
         let runs = (0..200).map(|seed| run(&plan, seed).head);
         let times = runs.map(|head| {
             assert_eq!(head.verdict, RunVerdict::Pass, "{head:#?}");
-            head.metrics["failover_ns"]
+            head.metrics["leaderless_ns"]
         });
         times.sum::<i64>() / 200
     };

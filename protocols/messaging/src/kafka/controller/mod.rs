@@ -26,7 +26,7 @@ use super::network::Alarm;
 use super::{DiskRecord, Fx, Kafka, Message, Role, Timer};
 use active::{Active, report};
 
-type Raft = raft::Raft<MetadataStore>;
+pub(super) type Raft = raft::Raft<MetadataStore>;
 
 /// The node status of the active controller.
 pub(super) const ACTIVE: &str = "active-controller";
