@@ -59,18 +59,26 @@ fn checksum(format: &str, content: &str) -> String {
 
 pub(crate) fn all(figures: &[Figure], subtitle: &str) -> Vec<ExportedPlot> {
     let mut names = BTreeSet::new();
-    let export = |figure: &Figure| {
-        let stem = file_stem(&figure.title);
+    let export = |(figure, stem, csv): (&Figure, String, String)| {
         let (mut name, mut copy) = (stem.clone(), 1);
         while !names.insert(name.clone()) {
             copy += 1;
             name = format!("{stem}-{copy}");
         }
-        let csv = figure.chart.table.csv();
         let svg = close(&figure.standalone(subtitle).replace("</svg>\n", &checksum("CSV", &csv)));
         ExportedPlot { name, svg, csv }
     };
-    figures.iter().map(export).collect()
+    let mut files = Vec::new();
+    for figure in figures {
+        let stem = file_stem(&figure.title);
+        let former =
+            figure.former.as_ref().map(|(title, csv)| (figure, file_stem(title), csv.clone()));
+        if former.as_ref().is_none_or(|former| former.1 != stem) {
+            files.push((figure, stem, figure.chart.table.csv()));
+        }
+        files.extend(former);
+    }
+    files.into_iter().map(export).collect()
 }
 
 fn file_stem(title: &str) -> String {

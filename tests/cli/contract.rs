@@ -25,6 +25,7 @@ const FIELDS: &[&str] = &[
     "headline",
     "warnings",
     "evidence",
+    "work",
     "metrics_without_data",
     "files",
     "host",

@@ -133,3 +133,13 @@ fn pages_show_the_key_figures_of_the_protocol() {
         );
     }
 }
+
+#[test]
+fn a_plot_with_a_new_label_keeps_its_released_file_too() {
+    let dir = TestDir::new();
+    dir.write("s.toml", "protocol = 'ping'\nduration = '2s'\nworkload.rate = '20/s'");
+    dir.run_line("sweep s.toml --seeds 0..5 --set network.latency=1ms..9ms --export p").exits(0);
+    let [new, old] = ["outage", "unavailability"]
+        .map(|name| dir.read(&format!("p/longest-{name}-across-seeds.csv")));
+    assert_eq!(new.replace("outage", "unavailability"), old);
+}

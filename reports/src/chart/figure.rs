@@ -20,7 +20,12 @@ pub(crate) struct Chart {
 
 impl Chart {
     pub(crate) fn titled(self, title: &str, caption: &str) -> Figure {
-        Figure { title: title.to_owned(), caption: caption.trim().to_owned(), chart: self }
+        Figure {
+            title: title.to_owned(),
+            caption: caption.trim().to_owned(),
+            chart: self,
+            former: None,
+        }
     }
 
     fn draw(&self, y: &mut f64) -> Markup {
@@ -39,6 +44,8 @@ pub(crate) struct Figure {
     pub(crate) title: String,
     pub(crate) caption: String,
     pub(crate) chart: Chart,
+    /// The title and CSV that an earlier version exported.
+    pub(crate) former: Option<(String, String)>,
 }
 
 impl Figure {

@@ -94,7 +94,8 @@ pub(crate) fn areas(
     }
     let (mut drawn, mut has_gaps) = (Vec::new(), false);
     for lane in lanes {
-        for bucket in 0..lane.sums(0).len() {
+        let sums = lane.sums(layers.len());
+        for bucket in 0..sums.len() - usize::from(sums.last().is_some_and(|last| last.is_nan())) {
             let mut row = vec![lane.name.into(), time.cell(start(bucket))];
             let values = lane.layers.iter().map(|layer| layer.get(bucket).copied().unwrap_or(0.0));
             row.extend(values.zip(layers).map(|(value, layer)| layer.cell(value)));
@@ -107,7 +108,6 @@ pub(crate) fn areas(
                 (canvas.area_under(&steps(lane.sums(index + 1)), Pen::nth(index).color))
             }
         };
-        let sums = lane.sums(layers.len());
         let (mut gaps, mut at) = (Vec::new(), 0);
         for run in sums.chunk_by(|a, b| a.is_nan() == b.is_nan()) {
             let x = |at: usize| {

@@ -10,6 +10,7 @@ pub(crate) mod axis;
 mod bands;
 pub(crate) mod bars;
 mod canvas;
+mod compat;
 mod figure;
 pub(crate) mod graph;
 pub(crate) mod lanes;

@@ -144,7 +144,7 @@ fn export(differences: &[Difference], grid: &Grid<'_>) -> Table {
         let ratio = Cell::Number(one.mean_b / one.mean_a);
         let label = Cell::Text(grid.definitions.get(one.key()).label);
         Some(vec![
-            one.name.as_str().into(),
+            if one.name == crate::grid::THROUGHPUT { "ok/s" } else { &one.name }.into(),
             percent(one.mean)?,
             percent(low)?,
             percent(high)?,

@@ -102,6 +102,7 @@ impl Grid<'_> {
         let title = format!("{} by {category}", quantity.name);
         bars::draw(&category, &bars::axis(quantity, &bars), &bars, Some(SEED_RANGE))
             .titled(&title, &self.caption("lines span", key == self.throughput()))
+            .of_metric(key, &self.quantity(key), &self.key_figures)
     }
 
     /// One chart, or several with the same axes if there are too many lines.
@@ -161,7 +162,11 @@ impl Grid<'_> {
                 1 => title.clone(),
                 count => format!("{title} ({number} of {count})"),
             };
-            Plot { x: &x, y: &y, series, flag }.draw().titled(&title, &caption)
+            Plot { x: &x, y: &y, series, flag }.draw().titled(&title, &caption).of_metric(
+                key,
+                &self.quantity(key),
+                &self.key_figures,
+            )
         };
         (1..).zip(&charts).map(figure).collect()
     }

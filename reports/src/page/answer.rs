@@ -8,7 +8,10 @@ pub(super) fn answer(record: &Record) -> String {
     let (head, mut sentences) = (&record.head, Vec::new());
     if let Some(first) = head.timed_violations().first() {
         let expected = if first.is_expected { "as expected, " } else { "" };
-        let message = first.message.lines().next().unwrap_or_default();
+        // A long message is printed below, in full.
+        let is_short = first.message.len() <= 100 && !first.message.contains('\n');
+        let message =
+            if is_short { first.message } else { &format!("{} was violated", first.property) };
         sentences.push(format!("{expected}a check failed at {}: {message}", span(first.at_ns)));
     } else if let Some(first) = head.violations.first() {
         let subject = if first.kind == ViolationKind::Expectation { "the scenario " } else { "" };

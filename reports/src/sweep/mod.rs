@@ -177,7 +177,8 @@ impl SweepReport {
 
     /// Exports the plots of the page.
     pub fn plots(&self) -> Vec<ExportedPlot> {
-        export::all(&self.figures(), &self.title)
+        // The outage is exported even if the page leaves it out.
+        export::all(&SweepReport { has_faults: true, ..self.clone() }.figures(), &self.title)
     }
 
     /// Adds the header and footer.
@@ -213,8 +214,14 @@ impl SweepReport {
 
     fn figures(&self) -> Vec<Figure> {
         let samples = self.leading_samples().into_iter();
-        let histograms = samples
-            .filter_map(|(sample, metric)| histogram::figure(&sample, Quantity::of(&metric)));
+        let histograms = samples.filter_map(|(sample, metric)| {
+            let quantity = Quantity::of(&metric);
+            Some(histogram::figure(&sample, quantity.clone())?.of_metric(
+                &sample.key,
+                &quantity,
+                &self.key_figures,
+            ))
+        });
         self.constant_latency().into_iter().chain(histograms).collect()
     }
 

@@ -208,9 +208,9 @@ fn the_unavailability_tile_covers_the_whole_run() {
     record.head.expectations[1].expect = "unavailable_at_most = \"1s\" during 8s .. 20s".to_owned();
     record.head.expectations[1].measured = "12ms".to_owned();
     record.head.metrics.insert("unavailable_ns".into(), 253_900_000);
-    assert_eq!(named_value(&page(&record), "unavailable").as_deref(), Some("254 ms"));
+    assert_eq!(named_value(&page(&record), "longest outage").as_deref(), Some("254 ms"));
     record.head.metrics.remove("unavailable_ns");
-    assert_eq!(named_value(&page(&record), "unavailable"), None);
+    assert_eq!(named_value(&page(&record), "longest outage"), None);
 }
 
 #[test]

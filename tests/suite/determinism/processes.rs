@@ -35,6 +35,7 @@ fn assert_matches_this_process(command: &mut Command, loaded: &Loaded) {
     let mut expected = json!(head);
     expected["metrics"] = head.counters().collect();
     expected["metrics_without_data"] = head.metrics_without_data().into();
+    expected["work"] = serde_json::from_str(&json!(head.work()).to_string()).unwrap();
     expected["headline"] = head.headline().into();
     expected["warnings"] = head.warnings().iter().map(ToString::to_string).collect();
     expected["evidence"] =
