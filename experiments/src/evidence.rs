@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use rehearsal_sim::assessment::JobStatus;
-use rehearsal_sim::record::{Check, CheckStatus, RunSummary, RunVerdict};
+use rehearsal_sim::record::{Check, CheckStatus, RunSummary, RunVerdict, WarningKind};
 use serde::{Deserialize, Serialize};
 
 use crate::text::escape_controls;
@@ -53,6 +53,9 @@ pub struct Totals {
     pub expectations: BTreeMap<String, Total>,
     /// The number of runs with each warning.
     pub warnings: BTreeMap<String, u64>,
+    /// The kind of each warning about coverage or the program.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    warning_kinds: BTreeMap<String, WarningKind>,
 }
 
 /// The amount of evidence for one property or expectation.
@@ -79,10 +82,15 @@ impl Totals {
             }));
             all
         };
+        let warnings = head.warnings();
+        let kinds = warnings.iter().map(|warning| (warning.text.clone(), warning.kind()));
+        let kinds =
+            kinds.filter(|(_, kind)| matches!(kind, WarningKind::Coverage | WarningKind::Program));
         Totals {
+            warning_kinds: kinds.collect(),
             properties: totals(head.property_checks()),
             expectations: totals(head.expectation_checks()),
-            warnings: head.warnings().into_iter().map(|warning| (warning.text, 1)).collect(),
+            warnings: warnings.into_iter().map(|warning| (warning.text, 1)).collect(),
         }
     }
 
@@ -108,6 +116,7 @@ impl Totals {
                 total.examined += more.examined;
             }
         }
+        self.warning_kinds.extend(other.warning_kinds.clone());
         for (text, runs) in &other.warnings {
             *self.warnings.entry(text.clone()).or_default() += runs;
         }
@@ -126,17 +135,42 @@ impl Totals {
     /// The warnings that a test of a harness prints, each after a line break.
     ///
     /// Generated faults cause most warnings by chance. With them, a warning counts only if it is about
-    /// `the program`, or reports in more than a quarter of the runs that `no` operation of some kind
-    /// succeeded or `nothing` was checked.
+    /// the program, or reports a gap in coverage in more than a quarter of the runs.
     pub(crate) fn test_warnings(&self, runs: u64, is_generated: bool) -> String {
-        let is_shown = |line: &str, count: u64| {
-            let is_frequent = count * 4 > runs && line.starts_with("no");
-            !is_generated || is_frequent || line.starts_with("the program ")
+        let is_shown = |text: &str, count: u64| match self.warning_kinds.get(text) {
+            Some(WarningKind::Program) => true,
+            Some(WarningKind::Coverage) if count * 4 > runs => true,
+            _ => !is_generated,
         };
-        let all = self.warning_lines(runs).zip(self.warnings.values());
-        all.filter(|(line, count)| is_shown(line, **count))
+        let all = self.warning_lines(runs).zip(&self.warnings);
+        all.filter(|(_, (text, count))| is_shown(text, **count))
             .take(MAX_WARNINGS)
             .flat_map(|(line, _)| ["\n  warning: ".to_owned(), escape_controls(&line)])
             .collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_kind_of_a_warning_decides_whether_a_test_shows_it() {
+        for (text, kind, count, is_shown) in [
+            ("a thread was started", WarningKind::Program, 1, true),
+            ("every read failed", WarningKind::Coverage, 3, true),
+            ("no read succeeded", WarningKind::Coverage, 2, false),
+            ("nodes were lagging", WarningKind::Outcome, 8, false),
+            ("the program was slow", WarningKind::Outcome, 8, false),
+        ] {
+            let mut totals = Totals::default();
+            totals.add(&Totals {
+                warnings: [(text.to_owned(), count)].into(),
+                warning_kinds: [(text.to_owned(), kind)].into(),
+                ..Totals::default()
+            });
+            assert_eq!(totals.test_warnings(8, true).contains(text), is_shown, "{text}");
+            assert!(totals.test_warnings(8, false).contains(text));
+        }
     }
 }

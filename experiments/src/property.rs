@@ -228,7 +228,7 @@ pub(crate) fn load_case(scenario: &str, catalog: &[Entry]) -> Result<(Entry, Pla
         .map_err(|report| format!("invalid scenario:\n{report}"))?;
     let seed = loaded.plan.seed;
     let mut plan = loaded.plan_for(seed).map_err(|report| report.to_string())?.into_owned();
-    *plan.fault_check_mut() = FaultCheck::default();
+    *plan.fault_check_mut() = FaultCheck { is_generated: true, ..FaultCheck::default() };
     Ok((loaded.entry, plan, seed))
 }
 

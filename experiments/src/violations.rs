@@ -31,7 +31,8 @@ fn with_chains(
     let (mut out, mut previous) = (String::new(), Vec::new());
     for one in found {
         out.push('\n');
-        violation(&mut out, one, code).expect("writing to a String cannot fail");
+        let title = record.head.property_title(&one.property);
+        violation(&mut out, &title, one, code).expect("writing to a String cannot fail");
         let mut chain = record.chain_steps(one);
         chain.retain(|step| step.row.kind != RowKind::Violation);
         if !chain.is_empty() {
@@ -51,8 +52,13 @@ fn with_chains(
     out
 }
 
-fn violation(out: &mut String, violation: &Violation, code: Option<&str>) -> fmt::Result {
-    writeln!(out, "{RED}violated{PLAIN}: {BOLD}{}{PLAIN}", violation.property)?;
+fn violation(
+    out: &mut String,
+    title: &str,
+    violation: &Violation,
+    code: Option<&str>,
+) -> fmt::Result {
+    writeln!(out, "{RED}violated{PLAIN}: {BOLD}{title}{PLAIN}")?;
     if !violation.citation.is_empty() {
         writeln!(out, "  source:   {}", violation.citation)?;
     }

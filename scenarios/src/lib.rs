@@ -41,6 +41,7 @@ mod files;
 #[cfg(feature = "full")]
 pub mod gallery;
 mod generated;
+mod hints;
 mod language;
 pub mod library;
 mod load;
@@ -56,6 +57,7 @@ mod resolve;
 #[doc(hidden)]
 pub mod schedule;
 mod schema;
+mod schema_cursor;
 pub mod shrink;
 #[doc(hidden)]
 pub mod sizes;

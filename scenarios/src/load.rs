@@ -15,6 +15,8 @@ use crate::conditional;
 use crate::diagnose;
 use crate::distribution_files::DistributionFiles;
 use crate::files::{self, OpenedFile, Origin};
+use crate::generated::{self, Generated};
+use crate::hints;
 use crate::language::TheoryTable;
 use crate::matrix::{self, Axis, Matrix, Point};
 use crate::narration::{self, Script};
@@ -82,6 +84,8 @@ pub struct Loaded {
     pub(crate) catalog: Arc<[Entry]>,
     /// The cluster sizes of the generator that wrote the scenario, if one did.
     pub(crate) sizes: Option<Sizes>,
+    /// The `generated` key, which `whole` omits.
+    pub(crate) generated: Generated,
     /// The matrix point, or `None` without a matrix. Its settings are appended to the plan's title.
     pub point: Option<Point>,
 }
@@ -136,8 +140,16 @@ pub fn load_text(text: &[u8], request: &Request<'_>, catalog: &[Entry]) -> Resul
 /// whose secrets are already redacted.
 pub(crate) fn load_derived(text: &str, name: &str, catalog: &[Entry]) -> Result<Loaded, Report> {
     let request = &Request::of(name);
-    MergedScenario::merge(in_memory(text.as_bytes(), request), request, &mut Redactor::disabled())?
-        .resolve_one(catalog)
+    let found = in_memory(text.as_bytes(), request);
+    let merged = MergedScenario::merge(found, request, &mut Redactor::disabled())?;
+    MergedScenario { author: Author::Generator, ..merged }.resolve_one(catalog)
+}
+
+/// Loads a shrink candidate. Its faults may overlap only if those of the original scenario may.
+pub(crate) fn load_candidate(text: &str, name: &str, catalog: &[Entry]) -> Result<Loaded, Report> {
+    let request = &Request::of(name);
+    let merged = MergedScenario::read(in_memory(text.as_bytes(), request), request, catalog)?;
+    MergedScenario { author: Author::Shrinker, ..merged }.resolve_one(catalog)
 }
 
 /// Loads every point of a scenario's matrix, or only the requested one. A scenario without a matrix
@@ -225,9 +237,18 @@ fn in_memory(text: &[u8], request: &Request<'_>) -> OpenedFile {
     OpenedFile { origin: Origin::Memory, shown, bytes: text.to_vec() }
 }
 
+/// Who wrote a text. Only a user's text can contain aliases or needs hints.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Author {
+    User,
+    Generator,
+    Shrinker,
+}
+
 /// A scenario after its sources are merged and before it is resolved into plans. The matrix is kept
 /// separately from the tree.
 struct MergedScenario {
+    author: Author,
     sources: Sources,
     /// The source index and origin of the scenario file, followed by those of the files that it
     /// extends.
@@ -319,6 +340,7 @@ impl MergedScenario {
         };
         let fingerprint = fingerprint(&scenario, &sources, request);
         Ok(MergedScenario {
+            author: Author::User,
             sources,
             texts,
             tree,
@@ -408,6 +430,36 @@ impl MergedScenario {
             if is_in_memory { OnMiss::Warn } else { OnMiss::Inconclusive };
     }
 
+    /// Builds the plan, with the checks that apply to a written or a generated scenario.
+    fn plan<'c>(
+        &self,
+        ctx: &mut LoadContext<'_>,
+        catalog: &'c [Entry],
+        is_generated: bool,
+        may_overlap: bool,
+    ) -> Option<(Plan, &'c Entry)> {
+        let mut resolved = resolve::plan(ctx, catalog, &self.scenario, is_generated, may_overlap);
+        let has_errors = |ctx: &LoadContext<'_>| ctx.findings.iter().any(Finding::is_error);
+        if has_errors(ctx) && generated::has_released_marker(&self.sources) {
+            // A scenario that a release accepted must still run, so its errors become warnings.
+            let mut relaxed = LoadContext::new(ctx.tree);
+            let is_generated = is_generated || !may_overlap;
+            let plan = resolve::plan(&mut relaxed, catalog, &self.scenario, is_generated, true);
+            if !has_errors(&relaxed) {
+                ctx.findings.iter_mut().for_each(Finding::demote);
+                resolved = plan;
+            }
+        }
+        let (mut plan, entry) = resolved?;
+        if is_generated || may_overlap {
+            plan.fault_check_mut().is_generated = true;
+        } else {
+            self.require_faults(&mut plan);
+            resolve::unused::warn(ctx, entry, &plan);
+        }
+        Some((plan, entry))
+    }
+
     /// Resolves one matrix point, or the whole scenario if `number` is `None`. Returns no scenario
     /// if there are errors.
     fn resolve_point(
@@ -422,6 +474,10 @@ impl MergedScenario {
             matrix.point(number)
         });
         findings.extend(aliases::resolve(&mut tree, &self.sources, catalog).err());
+        let mut fixed_keys = self.fixed_keys.clone();
+        if self.author == Author::User {
+            findings.extend(aliases::resolve_names(&mut tree, &mut fixed_keys, catalog));
+        }
         let mut fingerprint = self.fingerprint;
         let (texts, sources) = (&self.texts, &mut self.sources);
         let mut expander =
@@ -429,19 +485,13 @@ impl MergedScenario {
         expander.expand(&mut tree, &Path::default(), catalog);
         self.distributions.inline(&mut tree, catalog, &mut expander);
         let mut ctx = LoadContext::new(&tree);
-        let is_generated = crate::generated::is_generated(&self.sources);
-        let may_overlap = Sizes::read(&self.sources).is_some();
-        let mut resolved =
-            resolve::plan(&mut ctx, catalog, &self.scenario, is_generated, may_overlap);
-        if let Some((plan, entry)) = &mut resolved
-            && !crate::generated::has_random_faults(&self.sources)
-        {
-            self.require_faults(plan);
-            resolve::unused::warn(&mut ctx, entry, plan);
-        }
-        let swarm = resolved.as_ref().and_then(|(plan, entry)| {
-            Swarm::read(&mut ctx, plan, entry, catalog, &self.fixed_keys)
-        });
+        let generated = Generated::read(&tree, &self.sources).map_err(|error| findings.push(error));
+        let generated = generated.unwrap_or(Generated::Nothing);
+        let is_generated = generated == Generated::Everything || self.author == Author::Shrinker;
+        let resolved = self.plan(&mut ctx, catalog, is_generated, generated != Generated::Nothing);
+        let swarm = resolved
+            .as_ref()
+            .and_then(|(plan, entry)| Swarm::read(&mut ctx, plan, entry, catalog, &fixed_keys));
         let script = resolved.as_ref().map(|(plan, entry)| narration::read(&mut ctx, plan, entry));
         if let Some((plan, entry)) = &resolved {
             arrivals_csv::warn_if_cut_off(&mut ctx, plan);
@@ -462,8 +512,10 @@ impl MergedScenario {
             self.filter_conditional(&mut findings, plan, entry, is_generated || swarm.is_some());
         }
         table_form::explain(&mut findings, &tree, catalog);
-        let is_error = |finding: &Finding| finding.severity() == Severity::Error;
-        let has_errors = findings.iter().any(is_error);
+        let has_errors = findings.iter().any(Finding::is_error);
+        if has_errors && self.author == Author::User {
+            hints::add(&mut findings, &tree, &self.tree, self.matrix.as_ref(), catalog);
+        }
         let loaded = resolved.filter(|_| !has_errors).map(|(mut plan, entry)| {
             if let Some(point) = &point {
                 plan.title = format!("{} ({})", plan.title, point.label());
@@ -481,6 +533,7 @@ impl MergedScenario {
                 script: Arc::new(script.unwrap_or_default()),
                 catalog: catalog.into(),
                 sizes: Sizes::read(&self.sources),
+                generated,
                 point,
             }
         });
@@ -492,7 +545,7 @@ impl MergedScenario {
 /// The tables of a merged scenario that determine its run.
 fn run_settings(tree: &Tree) -> Value {
     let mut whole = tree.to_json();
-    for key in ["matrix", "extends", "theory"].into_iter().chain(narration::KEYS) {
+    for key in ["matrix", "extends", "theory", generated::KEY].into_iter().chain(narration::KEYS) {
         whole.as_object_mut().expect("a scenario is a table").remove(key);
     }
     whole

@@ -2,10 +2,12 @@
 //! and meaning.
 
 use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::vocabulary::Vocabulary;
 use serde_json::Value;
 
 use crate::language::SECTIONS;
 use crate::schema::{ORDER, alternatives, complete_schema, follow, keys};
+use crate::schema_cursor::ALIAS;
 use crate::toml_text;
 
 const INTRODUCTION: &str = "\
@@ -177,6 +179,15 @@ fn protocol(page: &mut String, root: &Value, entry: &Entry) {
         let id = bug.id.map(|id| format!(", `{id}`")).unwrap_or_default();
         page.push_str(&format!("- Bug `{}`{id}: {}\n", bug.slug, bug.sentence));
     }
+    let Vocabulary { roles, properties, messages, timers, bugs, .. } = entry.vocabulary();
+    let kinds = ["Role", "Property", "Message", "Timer", "Bug"];
+    for (kind, aliases) in kinds.into_iter().zip([roles, properties, messages, timers, bugs]) {
+        let pairs =
+            Vec::from_iter(aliases.iter().map(|(name, alias)| format!("`{alias}` for `{name}`")));
+        if !pairs.is_empty() {
+            page.push_str(&format!("- {kind} aliases: {}\n", pairs.join(", ")));
+        }
+    }
 }
 
 fn heading(page: &mut String, level: usize, title: &str, schema: &Value) {
@@ -304,7 +315,14 @@ pub(crate) fn meaning(root: &Value, schema: &Value) -> String {
             format!("{}: {}", toml_text::value(&choice["const"]), text(&choice["description"]))
         })
         .collect();
-    [own].into_iter().chain(choices).filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
+    let alias = schema[ALIAS].as_str().map(|alias| format!("Alias: `{alias}`."));
+    [own]
+        .into_iter()
+        .chain(choices)
+        .chain(alias)
+        .filter(|part| !part.is_empty())
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
 /// Describes a schema's type for the "Type" column.

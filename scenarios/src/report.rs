@@ -11,6 +11,7 @@ use annotate_snippets::{
 use rehearsal_core::sort::CompactSort;
 
 use crate::source::{Site, Sources};
+use crate::tree::Path;
 
 /// The maximum number of diagnostics to render. The rest are only counted, since the first errors
 /// usually cause them.
@@ -41,6 +42,18 @@ struct Body {
     help: Vec<String>,
     /// Whether the value could not be parsed as its type.
     is_unreadable: bool,
+    subject: Option<Subject>,
+}
+
+/// The subject of an error that does not depend on other settings.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Subject {
+    /// An unknown key, and the keys that its table accepts.
+    Key(Path, Vec<String>),
+    /// An invalid value.
+    Value(Path),
+    /// Anything else. The error's own hints suffice.
+    Other,
 }
 
 /// A source location, for programs that render diagnostics themselves.
@@ -67,9 +80,40 @@ impl Finding {
         self.0.is_unreadable
     }
 
+    pub(crate) fn about(mut self, subject: Subject) -> Finding {
+        self.0.subject = Some(subject);
+        self
+    }
+
+    pub(crate) fn subject(&self) -> Option<&Subject> {
+        self.0.subject.as_ref()
+    }
+
+    pub(crate) fn is_error(&self) -> bool {
+        self.0.severity == Severity::Error
+    }
+
+    /// Turns an error into a warning.
+    pub(crate) fn demote(&mut self) {
+        self.0.severity = self.0.severity.max(Severity::Warning);
+    }
+
+    pub(crate) fn help_lines_mut(&mut self) -> &mut Vec<String> {
+        &mut self.0.help
+    }
+
     fn new(severity: Severity, site: Option<Site>, message: String) -> Finding {
         let (label, also, help) = (String::new(), Vec::new(), Vec::new());
-        Finding(Box::new(Body { severity, message, site, label, also, help, is_unreadable: false }))
+        Finding(Box::new(Body {
+            severity,
+            message,
+            site,
+            label,
+            also,
+            help,
+            is_unreadable: false,
+            subject: None,
+        }))
     }
 
     pub(crate) fn error(site: Site, message: impl Into<String>) -> Finding {

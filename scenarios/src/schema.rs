@@ -27,6 +27,7 @@ pub fn schema(catalog: &[Entry]) -> Value {
     let mut root = complete_schema(catalog);
     crate::durations::widen_schema(&mut root);
     crate::distribution_files::widen_schema(&mut root);
+    crate::aliases::widen_schema(&mut root, catalog);
     for tables in ["$defs", "properties"] {
         root[tables]
             .as_object_mut()

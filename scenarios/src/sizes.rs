@@ -9,7 +9,7 @@ use std::fmt;
 
 use serde_json::json;
 
-use crate::generated::is_swarm_header;
+use crate::generated::has_swarm_header;
 use crate::source::Sources;
 
 pub(crate) const DIRECTIVE: &str = "# cluster-sizes:";
@@ -33,9 +33,9 @@ impl Sizes {
     /// directive is not JSON, or if an earlier release generated the file without one.
     pub(crate) fn read(sources: &Sources) -> Option<Sizes> {
         let mut lines = sources.0.iter().flat_map(|source| source.text.lines());
-        match lines.clone().find_map(|line| line.strip_prefix(DIRECTIVE)) {
+        match lines.find_map(|line| line.strip_prefix(DIRECTIVE)) {
             Some(counts) => Some(Sizes(serde_json::from_str(counts).unwrap_or_default())),
-            None => lines.any(is_swarm_header).then(Sizes::default),
+            None => has_swarm_header(sources).then(Sizes::default),
         }
     }
 

@@ -7,6 +7,9 @@ pub(crate) const MAX_LISTED: usize = 24;
 /// The maximum number of names in a suggestion.
 const MAX_SUGGESTED: usize = 8;
 
+/// Words that do not show that two names are related.
+const FILLERS: [&str; 10] = ["at", "most", "max", "min", "to", "on", "for", "per", "no", "after"];
+
 /// Returns the candidate that `word` is most likely a misspelling of, if any is close enough.
 pub fn nearest<'a>(word: &str, candidates: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let plain = normalize(word);
@@ -43,6 +46,21 @@ pub fn similar<'a>(name: &str, candidates: impl IntoIterator<Item = &'a str>) ->
     let best = candidates.iter().map(|candidate| shared(candidate)).max().unwrap_or(0);
     let is_close = 2 * best > words(name).count();
     candidates.into_iter().filter(|candidate| is_close && shared(candidate) == best).collect()
+}
+
+/// The candidate that shares the most words with `name`, such as `heartbeat` for
+/// `heartbeat_interval`. All words of one must occur in the other, or at least two of them.
+pub(crate) fn related<'a>(name: &str, candidates: &[&'a str]) -> Option<&'a str> {
+    let is_stem = |a: &str, b: &str| a == b || a.len() > 3 && b.starts_with(a);
+    let significant = |text| words(text).filter(|word| !FILLERS.contains(word));
+    let score = |candidate: &&'a str| {
+        let has = |a: &&str| words(candidate).any(|b| is_stem(a, b) || is_stem(b, a));
+        let shared = significant(name).filter(has).count();
+        let length = significant(candidate).count();
+        let needed = length.min(significant(name).count()).clamp(1, 2);
+        (shared >= needed).then_some(((std::cmp::Reverse(shared), length), *candidate))
+    };
+    candidates.iter().filter_map(score).min_by_key(|(score, _)| *score).map(|(_, found)| found)
 }
 
 fn words(name: &str) -> impl Iterator<Item = &str> {
@@ -88,10 +106,14 @@ fn normalize(word: &str) -> String {
 
 /// Formats names as an English list with each name in backticks. A long list is truncated.
 pub(crate) fn list<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
+    list_up_to(names, MAX_LISTED)
+}
+
+pub(crate) fn list_up_to<'a>(names: impl IntoIterator<Item = &'a str>, limit: usize) -> String {
     let mut quoted: Vec<String> = names.into_iter().map(|name| format!("`{name}`")).collect();
-    if quoted.len() > MAX_LISTED {
-        let more = quoted.len() - MAX_LISTED;
-        quoted.truncate(MAX_LISTED);
+    if quoted.len() > limit {
+        let more = quoted.len() - limit;
+        quoted.truncate(limit);
         return format!("{} and {more} more", quoted.join(", "));
     }
     match quoted.pop() {

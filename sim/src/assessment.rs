@@ -1,7 +1,8 @@
 //! Lets a protocol add metrics and warnings to the verdict when a run ends.
 
-use crate::record::{EvidenceWriter, Metrics, Warning};
+use crate::record::{EvidenceWriter, Metrics, Warning, WarningKind};
 use crate::time::{SimTime, Span};
+use crate::vocabulary::Aliases;
 
 /// The results of a finished run, which [`Protocol::assess`](crate::protocol::Protocol::assess) can
 /// read and annotate.
@@ -112,7 +113,29 @@ impl Assessment {
 
     /// Adds a warning to the run's one-line summary.
     pub fn warn(&mut self, text: &str) {
-        self.warnings.push(Warning { text: text.to_owned(), count: None });
+        self.warnings.push(Warning::new(text, None, WarningKind::Outcome));
+    }
+
+    /// Adds a warning of a given kind. Not a stable API.
+    #[doc(hidden)]
+    pub fn warn_as(&mut self, kind: WarningKind, text: &str) {
+        self.warnings.push(Warning::new(text, None, kind));
+    }
+
+    /// Like [`Assessment::warn_metric`], for a [`WarningKind::Fault`]. Not a stable API.
+    #[doc(hidden)]
+    pub fn warn_fault_metric(&mut self, metric: &str, text: &str) {
+        self.warn_fault_count(text, self.metric(metric).unsigned_abs());
+    }
+
+    pub(crate) fn warn_fault_count(&mut self, text: &str, count: u64) {
+        self.warnings
+            .extend((count > 0).then(|| Warning::new(text, Some(count), WarningKind::Fault)));
+    }
+
+    pub(crate) fn label_properties(&mut self, aliases: Aliases) {
+        let mut writer = EvidenceWriter(&mut self.metrics);
+        aliases.iter().for_each(|(name, label)| writer.label(name, label));
     }
 
     /// Adds a warning that includes the value of `metric`, unless that value is 0.
@@ -129,7 +152,7 @@ impl Assessment {
 
     pub(crate) fn warn_count(&mut self, text: &str, count: u64) {
         if count > 0 {
-            self.warnings.push(Warning { text: text.to_owned(), count: Some(count) });
+            self.warnings.push(Warning::new(text, Some(count), WarningKind::Outcome));
         }
     }
 

@@ -123,7 +123,11 @@ impl fmt::Display for Evidence {
             .filter(|_| self.count == 1)
             .find_map(|(plural, ending)| Some((self.unit.strip_suffix(plural)?, ending)));
         let (stem, ending) = singular.unwrap_or((&self.unit, ""));
-        write!(f, "{} {stem}{ending}", self.count)
+        let mut count = self.count.to_string();
+        if count.len() > 4 {
+            (1..count.len() - 2).rev().step_by(3).for_each(|index| count.insert(index, ' '));
+        }
+        write!(f, "{count} {stem}{ending}")
     }
 }
 

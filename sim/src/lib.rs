@@ -36,6 +36,8 @@ pub mod script;
 pub mod skew;
 pub mod uses;
 pub mod view;
+#[doc(hidden)]
+pub mod vocabulary;
 
 pub mod simulation;
 

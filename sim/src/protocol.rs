@@ -24,6 +24,7 @@ use crate::service::Service;
 use crate::time::Span;
 use crate::uses::Uses;
 use crate::view::View;
+use crate::vocabulary::Vocabulary;
 
 // Former names, kept for compatibility.
 #[doc(hidden)]
@@ -225,6 +226,7 @@ impl RoleInfo {
 /// | `extend("x-requires" = { "policy": ["ewma"] })` | warns if the key is set and its sibling has none of these values; `true` stands for any value but false, zero or empty |
 /// | `extend("x-unsupported" = { "ttl": "is not modelled: use ..." })` | on the root struct: explains an unknown key or value of this name |
 /// | `extend("x-former-name" = "timeout_ms")` | also accepts this name |
+/// | `extend("x-alias" = "service_time")` | also accepts this name, and prefers it in hints |
 /// | `extend("x-expected-by" = "rows_match")` | marks the expected result of one schedule; guided search omits it and this invariant |
 /// | `extend("x-search-sets" = { "pre_vote": true })` | guided search sets these siblings whenever [`Config::vary`] sets the key |
 /// | `extend("x-per-node" = true)` | warns if a count or a list exceeds the nodes of the first role |
@@ -355,6 +357,9 @@ pub trait Protocol: Sized + Debug + 'static {
     const SUMMARY: &'static str;
     /// Other names that scenarios and the command line accept for [`Protocol::NAME`].
     const ALIASES: &'static [&'static str] = &[];
+    /// The standard names of properties, messages and other items. Not a stable API.
+    #[doc(hidden)]
+    const VOCABULARY: Vocabulary = Vocabulary::NONE;
     /// Whether reordered messages make the protocol slow. If so, `rehearsal new` configures FIFO
     /// links.
     const PREFERS_FIFO: bool = false;

@@ -20,12 +20,14 @@ use serde::{Deserialize, Serialize};
 
 #[doc(hidden)]
 pub use causal_chain::ChainStep;
+#[doc(hidden)]
+pub use evidence::WarningKind;
 pub use evidence::{Check, CheckStatus, KeyFigure, Warning};
 pub(crate) use evidence::{EvidenceWriter, Metrics};
 #[doc(hidden)]
 pub use measured::TimedViolation;
 #[doc(hidden)]
-pub use narration::{NarratedStep, Narration, StageOptions};
+pub use narration::{Glossary, NarratedStep, Narration, StageOptions};
 pub use notation::readable;
 pub(crate) use notation::with_names;
 pub use trace::{

@@ -10,6 +10,7 @@ use rehearsal_scenarios::{Request, nearest};
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::check;
 use rehearsal_sim::script::COMMANDS;
+use rehearsal_sim::vocabulary::{Aliases, alias};
 use serde_json::{Value, json};
 
 use super::print::{BOLD, DIM, PLAIN};
@@ -294,8 +295,8 @@ fn protocol(entry: &Entry) -> Item {
     let lists = [
         ("roles", defaults.collect::<Vec<_>>().join(", ")),
         ("operations", entry.operations.join(", ")),
-        ("messages", entry.messages.join(", ")),
-        ("timers", entry.timers.join(", ")),
+        ("messages", with_aliases(entry.messages, entry.vocabulary().messages)),
+        ("timers", with_aliases(entry.timers, entry.vocabulary().timers)),
         ("events", entry.events.join(", ")),
     ];
     let mut text = format!(
@@ -326,8 +327,10 @@ fn properties(catalog: &[Entry]) -> Vec<Item> {
     for entry in catalog {
         for one in (entry.invariants)() {
             let (name, sentence, source) = (one.name, one.sentence, one.citation);
-            let text = format!("  {name}\n      {sentence}\n      {DIM}{source}{PLAIN}\n");
-            let fields = json!({ "protocol": entry.name, "source": source });
+            let aliases = Vec::from_iter(alias(entry.vocabulary().properties, name));
+            let also = alias_suffix(&aliases);
+            let text = format!("  {name}{also}\n      {sentence}\n      {DIM}{source}{PLAIN}\n");
+            let fields = json!({ "protocol": entry.name, "source": source, "aliases": aliases });
             items.push(Item::new(name, sentence, fields, text).under(entry.name));
         }
     }
@@ -339,7 +342,10 @@ fn bugs(entry: &Entry) -> impl Iterator<Item = Item> {
         let id = bug.id.map(|id| format!(" ({id})")).unwrap_or_default();
         let text = format!(
             "  {}{id}\n      {}\n      violates {}; {DIM}{}{PLAIN}\n",
-            bug.slug, bug.sentence, bug.property, bug.source
+            with_aliases(&[bug.slug], entry.vocabulary().bugs),
+            bug.sentence,
+            bug.property,
+            bug.source
         );
         let fields = json!({
             "protocol": entry.name, "id": bug.id, "property": bug.property, "source": bug.source,
@@ -384,6 +390,11 @@ fn list_formats() -> Vec<Item> {
         Item::new(one.name, one.sentence, json!({ "aliases": one.aliases }), text)
     });
     items.collect()
+}
+
+fn with_aliases(names: &[&str], aliases: Aliases) -> String {
+    let both = |name: &&str| format!("{name}{}", alias_suffix(alias(aliases, name).as_slice()));
+    Vec::from_iter(names.iter().map(both)).join(", ")
 }
 
 /// Formats aliases as the suffix ` (also a, b)`, or returns an empty string if there are none.

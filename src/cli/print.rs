@@ -162,8 +162,10 @@ pub(crate) fn short_violations(
     record.trace = trace;
     for one in others {
         let (at, message) = (SimTime(one.at_ns), lines(&one.message).join("\n  "));
-        text +=
-            &format!("{RED}violated{PLAIN}: {BOLD}{}{PLAIN} at {at}: {message}\n", one.property);
+        text += &format!(
+            "{RED}violated{PLAIN}: {BOLD}{}{PLAIN} at {at}: {message}\n",
+            record.head.property_title(&one.property)
+        );
     }
     text
 }
@@ -177,16 +179,16 @@ fn headline_and_measures(record: &Record, wall_ns: u64, overrides: &str) -> Stri
         escape_controls(&head.title)
     ));
     line(format!(
-        "{DIM}{} · seed {} · digest {} · {} simulated in {}, {} events{PLAIN}",
+        "{DIM}{} · seed {} · digest {} · {} simulated in {}, {}{PLAIN}",
         escape_controls(&head.scenario),
         head.seed,
         head.digest,
         Span(head.virtual_ns),
         rounded(wall_ns),
-        grouped(head.events),
+        counted(head.events, "event"),
     ));
     let colour = if head.warnings().is_empty() { BOLD } else { YELLOW };
-    line(format!("{colour}{}{PLAIN}\n", escape_controls(&head.headline())));
+    line(format!("{colour}{}{PLAIN}\n", escape_controls(&head.labelled(&head.headline()))));
     let work = head.work();
     work.iter().flat_map(|work| work_lines(record, work)).for_each(&mut line);
     let figure = |one: &KeyFigure| match (one.decimal(), u64::try_from(one.value)) {
@@ -277,7 +279,12 @@ fn checks(head: &RunSummary) -> (Vec<CheckRow<'_>>, String) {
             _ => rows.push((check, None)),
         }
     }
-    match unexercised.join(", ").as_str() {
+    for (check, _) in &mut rows {
+        check.name = head.labelled(&check.name);
+        // A metric covers the whole run, so the number of events adds nothing.
+        check.evidence.take_if(|_| Measured::bounded_metric(&check.name).is_some());
+    }
+    match head.labelled(&unexercised.join(", ")).as_str() {
         "" => (rows, String::new()),
         names => (rows, format!("not exercised {names}\n")),
     }

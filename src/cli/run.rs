@@ -93,6 +93,7 @@ pub(crate) fn main(catalog: &[Entry], args: &Args, before_run: BeforeRun) -> Res
     let has_logs = logs.iter().any(|(_, text)| !text.is_empty());
     let shelf = shelf.with_node_logs(logs);
     loaded.narrate(&mut record).iter().for_each(|warning| console::warn(warning));
+    super::idle::suggest_workload(&loaded, &record.head);
     let reproduce = args.scenario.reproduce(&record.head);
     versions::warn_if_changed(shelf.folder(), &loaded, &record.head, &reproduce);
     let results =

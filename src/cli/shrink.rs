@@ -236,8 +236,9 @@ fn text(loaded: &Loaded, seed: u64, shrunk: &Shrunk, lines: &Commands) -> String
         StopReason::Budget => "budget exhausted; a smaller scenario may exist",
         StopReason::Stopped => "time limit reached; a smaller scenario may exist",
     };
-    let (runs, events) = (print::grouped(shrunk.spent.runs), print::grouped(shrunk.spent.events));
-    line(format!("\nspent         {runs} runs, {events} events: {ended}"));
+    let (runs, events) =
+        (print::counted(shrunk.spent.runs, "run"), print::counted(shrunk.spent.events, "event"));
+    line(format!("\nspent         {runs}, {events}: {ended}"));
     if shrunk.seed != seed {
         line(format!(
             "seed          {}: gives a smaller failure than the original seed",

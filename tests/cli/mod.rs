@@ -72,3 +72,4 @@ mod validate;
 mod variants;
 mod versions;
 mod wasi;
+mod wording;

@@ -18,7 +18,7 @@ fn details_are_shown_only_with_verbose() {
     let dir = TestDir::new();
     let matrix = "ping.toml --set duration=100ms --matrix cluster.clients=1..30 --seeds 0";
     for (line, code, detail) in [
-        ("run raft/figure-8".to_owned(), 0, "terms_grow"),
+        ("run raft/figure-8".to_owned(), 0, "monotonic_terms"),
         (format!("run {FIGURE_8}"), 1, "causal chain:"),
         (format!("run {matrix}"), 0, "\n   30  30 "),
         ("sweep raft/figure-8 --seeds 0..3".to_owned(), 0, "never hit"),

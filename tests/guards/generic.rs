@@ -17,7 +17,8 @@ use crate::guards::witness::{EXCEPTION, WitnessFile};
 
 /// Top-level scenario keys that need no probe: they do not configure the simulation, or other tests
 /// cover them.
-const NOT_PROBED: [&str; 14] = [
+const NOT_PROBED: [&str; 15] = [
+    "generated",
     "title",
     "protocol",
     "extends",
@@ -277,7 +278,8 @@ fn every_generic_key_and_fault_kind_has_a_probe() {
             let named = table["$ref"].as_str().and_then(|name| schema.pointer(&name[1..]));
             match named.unwrap_or(table)["properties"].as_object() {
                 Some(inner) if !probes().any(|probe| probe.name == key) => {
-                    keys.extend(inner.keys().map(|inner| format!("{key}.{inner}")));
+                    let own = inner.iter().filter(|(_, field)| field["x-alias-of"].is_null());
+                    keys.extend(own.map(|(inner, _)| format!("{key}.{inner}")));
                 }
                 _ => keys.push(key.clone()),
             }

@@ -157,7 +157,7 @@ fn an_ignored_setting_names_the_setting_that_it_needs() {
     ] {
         assert_eq!(ignored("", &format!("{tail}\n{reason}")), [""; 0], "{reason}");
     }
-    assert_eq!(ignored("# A counterexample: generated", tail), [""; 0]);
+    assert_eq!(ignored("generated = true", tail), [""; 0]);
     assert_eq!(ignored("", "raft.snapshot_chunk = 65536"), [""; 0], "the default");
 }
 

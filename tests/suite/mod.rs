@@ -10,6 +10,7 @@ mod durations;
 mod evidence;
 #[cfg(target_os = "linux")]
 mod extremes;
+mod first_guesses;
 mod gallery;
 mod generated_faults;
 mod gossip_and_dht;
@@ -42,3 +43,4 @@ mod test_targets;
 mod traces;
 mod validation;
 mod versions;
+mod vocabulary;

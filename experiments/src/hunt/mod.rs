@@ -84,7 +84,7 @@ pub fn targets(
     }
     let mut found = Vec::new();
     for name in bugs {
-        let has_name = |(_, bug): &&(Entry, BugInfo)| bug.slug == name || bug.id == Some(name);
+        let has_name = |(entry, bug): &&(Entry, BugInfo)| entry.names_bug(name, bug);
         let Some(one) = all.iter().find(has_name) else {
             let known = all.iter().flat_map(|(_, bug)| [Some(bug.slug), bug.id]).flatten();
             let help = match did_you_mean(&similar(name, BTreeSet::from_iter(known)), '`') {

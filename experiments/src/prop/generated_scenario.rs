@@ -158,7 +158,7 @@ impl fmt::Display for FirstRoleScenario {
         if let Some(bug) = &config.bug {
             writeln!(f, "bug = \"{bug}\"")?;
         }
-        writeln!(f, "{}", config.sizes)?;
+        writeln!(f, "generated = \"faults\"\n{}", config.sizes)?;
         if !self.roles.is_empty() {
             writeln!(f, "\n[cluster]")?;
             for (role, count) in &self.roles {

@@ -91,7 +91,7 @@ fn run_file(
 fn has_same_bug(Run { entry, plan, .. }: &Run, config: &GeneratorConfig) -> bool {
     let known = (entry.bugs)();
     match (plan.bugs.as_slice(), config.bug.as_deref()) {
-        ([index], Some(name)) => known[*index].slug == name || known[*index].id == Some(name),
+        ([index], Some(name)) => entry.names_bug(name, &known[*index]),
         ([], None) => has_bugs(plan),
         _ => false,
     }

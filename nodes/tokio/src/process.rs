@@ -17,6 +17,7 @@ use rehearsal_sim::invariant::Invariant;
 use rehearsal_sim::protocol::{
     Boot, ConnectionEvent, Defect, Input, NodeId, NodeStatus, Protocol, Reachability, StreamId,
 };
+use rehearsal_sim::record::WarningKind;
 use rehearsal_sim::service::{Operation, Outcome};
 use rehearsal_sim::time::Span;
 use rehearsal_sim::uses::{Feature, Uses};
@@ -204,8 +205,8 @@ impl<A: App> Protocol for Process<A> {
         for (name, server) in lock(&session.exits).looping() {
             session.warn(&format!("the program restarts in a loop on {name}: {}", server.reason));
         }
-        lock(&session.warnings).iter().for_each(|text| run.warn(text));
-        lock(&session.tally).failing_clients().for_each(|text| run.warn(&text));
+        lock(&session.warnings).iter().for_each(|text| run.warn_as(WarningKind::Program, text));
+        lock(&session.tally).failing_clients().for_each(|text| run.warn_as(WarningKind::Coverage, &text));
         // Without a workload, the clients' functions are the run's job.
         let clients = lock(&session.clients);
         if !programs::has_workload::<A>() && !clients.is_empty() {

@@ -26,6 +26,10 @@ pub struct Session {
 }
 
 impl Session {
+    /// Explains a request's ID on the stage. Not a stable API.
+    #[doc(hidden)]
+    pub const NOTATION: (&str, &str) = ("#", "client1.0.0#1: request 1 of session 0.0 of client1");
+
     /// The values to include in a digest.
     #[doc(hidden)]
     pub fn digest_fields(&self) -> [u64; 3] {

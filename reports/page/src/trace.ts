@@ -4,6 +4,7 @@ import { Columns, Flag, Kind, textOf, unpack } from "./unpack";
 import { epochName } from "./labels";
 import type { StageOptions } from "./stage/run";
 import type { NarratedStep } from "./stage/steps";
+import { applyLabels, type Labels } from "./vocabulary";
 import { namePrefix } from "./words";
 
 /** What the record tells beside the trace; `reports/src/replay/mod.rs` writes it. */
@@ -27,6 +28,9 @@ export interface Facts {
   timed_violations?: [number, string, string, boolean][];
   steps?: NarratedStep[];
   stage?: StageOptions;
+  labels?: Labels;
+  /** The stage's legend: a substring that marks a notation, and its explanation. */
+  notation?: [string, string][];
 }
 
 /** How a rank is drawn, by what it means. */
@@ -139,6 +143,7 @@ export class Trace {
     bytes: Uint8Array,
   ) {
     const c = (this.c = unpack(bytes));
+    applyLabels(facts, c);
     this.standings = standings(facts, c.unit);
     this.hasEpochs = facts.standings.some(([, , , , epoch]) => epoch > 0);
     this.epochName = epochName(c.patterns);

@@ -22,7 +22,7 @@ pub(crate) fn expectations(record: &Record) -> Markup {
                     (headings(&["expected", "measured", "examined", "verdict"]))
                     tbody {
                         @for (measured, check) in head.expectations.iter().zip(head.expectation_checks()) {
-                            tr { (name(&check)) (measured_cell(record, measured)) (result(&check)) }
+                            tr { (name(&check, &head.labelled(&check.name))) (measured_cell(record, measured)) (result(&check)) }
                         }
                     }
                 }
@@ -34,13 +34,28 @@ pub(crate) fn expectations(record: &Record) -> Markup {
 /// Renders the properties that are checked in every run.
 pub(crate) fn properties(record: &Record) -> Markup {
     let checks = record.head.property_checks();
+    // Records of earlier releases have no descriptions.
+    let descriptions = &record.trace.narration().glossary.properties;
+    let mut columns = vec!["property", "examined", "verdict"];
+    if !descriptions.is_empty() {
+        columns.insert(1, "description");
+    }
     html! {
         @if !checks.is_empty() {
             section id="properties" {
                 h2 { "Properties" }
                 table class="expectations" {
-                    (headings(&["property", "examined", "verdict"]))
-                    tbody { @for check in &checks { tr { (name(check)) (result(check)) } } }
+                    (headings(&columns))
+                    tbody {
+                        @for check in &checks {
+                            @let found = descriptions.iter().find(|(name, _)| *name == check.name);
+                            tr {
+                                (name(check, &record.head.labelled(&check.name)))
+                                @if !descriptions.is_empty() { (description(found.map_or("", |(_, text)| text))) }
+                                (result(check))
+                            }
+                        }
+                    }
                 }
             }
         }
@@ -51,12 +66,22 @@ fn headings(names: &[&str]) -> Markup {
     html! { thead { tr { @for name in names { th scope="col" { (name) } } } } }
 }
 
-fn name(check: &Check) -> Markup {
-    let is_short = check.checked_as.is_none() && check.name.chars().count() <= MAX_UNWRAPPED;
+fn description(text: &str) -> Markup {
+    html! {
+        td {
+            @for (index, part) in text.split('`').enumerate() {
+                @if index % 2 == 0 { (part) } @else { code { (part) } }
+            }
+        }
+    }
+}
+
+fn name(check: &Check, label: &str) -> Markup {
+    let is_short = check.checked_as.is_none() && label.chars().count() <= MAX_UNWRAPPED;
     html! {
         td class=(if is_short { "short" } else { "long" }) {
             @if let Some(guarantee) = &check.checked_as { strong { (guarantee) } ", in place of " }
-            code { (check.name) }
+            code title=[(label != check.name).then_some(&check.name)] { (label) }
         }
     }
 }
@@ -69,8 +94,15 @@ fn result(check: &Check) -> Markup {
         CheckStatus::NotExercised => ("idle", "–", "not exercised"),
         _ => ("inconclusive", "?", "inconclusive"),
     };
+    let examined = match &check.evidence {
+        Some(evidence) if evidence.count > 0 && Measured::bounded_metric(&check.name).is_some() => {
+            "the whole run".to_owned()
+        }
+        Some(evidence) => evidence.to_string(),
+        None => "not recorded".to_owned(),
+    };
     html! {
-        td { (check.evidence.as_ref().map_or("not recorded".to_owned(), ToString::to_string)) }
+        td { (examined) }
         td class=(format!("verdict {class}")) { span aria-hidden="true" { (mark) } " " (word) }
     }
 }

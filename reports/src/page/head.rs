@@ -21,7 +21,7 @@ pub(crate) fn verdict(record: &Record) -> Markup {
             ("simulated time", &time),
         ],
         verdict: head.verdict,
-        detail: &head.headline(),
+        detail: &head.labelled(&head.headline()),
         has_warnings: !head.warnings().is_empty(),
     };
     // Inconclusive expectations and expected violations are absent from the violations section, so

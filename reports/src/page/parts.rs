@@ -16,7 +16,7 @@ pub(crate) struct Headline<'a> {
 impl Headline<'_> {
     pub(crate) fn draw(&self) -> Markup {
         let (class, mark, word) = match self.verdict {
-            RunVerdict::Pass if self.has_warnings => ("pass qualified", "!", "pass"),
+            RunVerdict::Pass if self.has_warnings => ("pass qualified", "✓", "pass"),
             RunVerdict::Pass => ("pass", "✓", "pass"),
             RunVerdict::Fail => ("fail", "✗", "fail"),
             RunVerdict::Inconclusive => ("inconclusive", "?", "inconclusive"),

@@ -26,12 +26,12 @@ pub(crate) fn draw(record: &Record, reproduce: &Reproduce) -> Markup {
     html! {
         section id="violation" {
             h2 { @if violations.len() == 1 { "Violation" } @else { "Violations" } }
-            (card(first))
+            (card(record, first))
             (causal_chain(record, first))
             (commands(reproduce))
             @if violations.len() > 1 {
                 h3 { "Other violations" }
-                @for violation in violations.iter().skip(1).take(MAX_VIOLATIONS - 1) { (card(violation)) }
+                @for violation in violations.iter().skip(1).take(MAX_VIOLATIONS - 1) { (card(record, violation)) }
                 @if let Some(more @ 1..) = violations.len().checked_sub(MAX_VIOLATIONS) {
                     p class="nothing" { "… and " (plural(more as u64, "further violation")) "." }
                 }
@@ -40,7 +40,7 @@ pub(crate) fn draw(record: &Record, reproduce: &Reproduce) -> Markup {
     }
 }
 
-fn card(violation: &Violation) -> Markup {
+fn card(record: &Record, violation: &Violation) -> Markup {
     let kind = match violation.kind {
         ViolationKind::Safety => "safety",
         ViolationKind::Liveness => "liveness",
@@ -50,7 +50,7 @@ fn card(violation: &Violation) -> Markup {
     };
     html! {
         div class="violation" {
-            p class="property" { strong { (violation.property) } " " span class="kind" { (kind) } }
+            p class="property" { strong { (record.head.property_title(&violation.property)) } " " span class="kind" { (kind) } }
             p class="message" { (violation.message) }
             p class="where" {
                 "at " (instant(violation.at_ns))

@@ -16,7 +16,7 @@ mod upgrade;
 
 use maud::{Markup, PreEscaped, html};
 pub use pair::{Side, side_by_side};
-use rehearsal_sim::record::{Health, NarratedStep, Record, StageOptions, ViolationKind};
+use rehearsal_sim::record::{Glossary, Health, NarratedStep, Record, StageOptions, ViolationKind};
 use serde::{Deserialize, Serialize};
 
 use self::faults::Fault;
@@ -99,6 +99,16 @@ struct Metadata<'a> {
     timed_violations: Vec<(u64, &'a str, &'a str, bool)>,
     steps: &'a [NarratedStep],
     stage: &'a StageOptions,
+    labels: Labels<'a>,
+    notation: &'a [(String, String)],
+}
+
+/// The names that the trace uses, each with the label to show.
+#[derive(Serialize)]
+struct Labels<'a> {
+    messages: &'a [(String, String)],
+    timers: &'a [(String, String)],
+    properties: Vec<(&'a str, String)>,
 }
 
 /// A node role and the CSS class of its lane, which matches the node status plot.
@@ -143,7 +153,12 @@ impl Metadata<'_> {
             (change.at_ns, change.node, health, rank_of(change.rank.as_str()), change.epoch)
         });
         let standings = standings.collect();
+        let Glossary { messages, timers, notation, .. } = &record.trace.narration().glossary;
+        let violated = head.timed_violations().into_iter();
+        let properties = violated.map(|one| (one.property, head.labelled(one.property))).collect();
         Metadata {
+            labels: Labels { messages, timers, properties },
+            notation,
             title: &head.title,
             scenario: &head.scenario,
             seed: head.seed,

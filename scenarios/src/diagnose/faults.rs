@@ -3,7 +3,7 @@
 use rehearsal_sim::time::{SimTime, Span};
 
 use crate::language::FAULT_KINDS;
-use crate::report::Finding;
+use crate::report::{Finding, Subject};
 use crate::source::Site;
 use crate::suggest;
 use crate::tree::Path;
@@ -19,7 +19,11 @@ pub(crate) fn multiple_fault_types(
 ) -> Finding {
     Finding::error(site, format!("`{first}` and `{second}` cannot be in the same [[fault]]"))
         .also(first_site, "first fault type")
-        .help("add a second [[fault]] with the same start time")
+        .about(Subject::Other)
+        .help(match second {
+            "restart" => "to restart a crashed process, write the delay: restart_after = \"2s\"",
+            _ => "add a second [[fault]] with the same start time",
+        })
 }
 
 pub(crate) fn fault_after_end(site: Site, duration: Span) -> Finding {
@@ -29,7 +33,8 @@ pub(crate) fn fault_after_end(site: Site, duration: Span) -> Finding {
 
 pub(crate) fn duration_on_instant_fault(site: Site, kind: &str, span: Span) -> Finding {
     let finding =
-        Finding::error(site, format!("`for` cannot be used with `{kind}`, which is instantaneous"));
+        Finding::error(site, format!("`for` cannot be used with `{kind}`, which is instantaneous"))
+            .about(Subject::Other);
     if crate::language::FATAL_KINDS.contains(&kind) {
         return finding.help(format!("use restart_after = \"{span}\" to restart the process"));
     }
@@ -149,6 +154,7 @@ pub(crate) fn multiple_conditions(
     (second, site): (&str, Site),
 ) -> Finding {
     Finding::error(site, format!("`{first}` and `{second}` cannot be in the same [[expect]]"))
+        .about(Subject::Other)
         .also(first_site, "first condition")
         .help("add a second [[expect]]")
 }
@@ -192,6 +198,7 @@ pub(crate) fn unknown_property(site: Site, property: &str, known: &[&str]) -> Fi
 
 pub(crate) fn unknown_metric(site: Site, name: &str, known: &[&str]) -> Finding {
     let near = suggest::nearest(name, known.iter().copied());
+    let near = near.or_else(|| suggest::related(name, known));
     Finding::error(site, format!("unknown metric `{name}`"))
         .help_if(near.map(|near| format!("did you mean `{near}`?")))
         .help(format!("available metrics: {}", suggest::list(known.iter().copied())))
@@ -232,6 +239,9 @@ pub(crate) fn after_without_on(site: Site) -> Finding {
 
 pub(crate) fn repeats_without_every(site: Site, key: &str) -> Finding {
     Finding::error(site, format!("`{key}` requires a repeating or triggered fault"))
+        .help_if(
+            (key == "until").then(|| "to end the fault, write its duration: for = \"3s\"".into()),
+        )
         .help(format!("add every = \"2s\" or `on`, or remove `{key}`"))
 }
 

@@ -22,7 +22,7 @@ pub(crate) use limits::*;
 pub(crate) use matrix::*;
 pub(crate) use names::*;
 pub(crate) use network::*;
-pub(crate) use serde_errors::{deserialize_error, unknown_key, wrong_value};
+pub(crate) use serde_errors::{deserialize_error, table_label, unknown_key, wrong_value};
 pub(crate) use unsupported::unsupported;
 pub(crate) use validation::*;
 pub(crate) use workload::*;
@@ -32,7 +32,7 @@ use rehearsal_sim::catalog::{Entry, RoleInfo};
 use rehearsal_sim::protocol::ConfigDiagnostic;
 use rehearsal_sim::time::Span;
 
-use crate::report::Finding;
+use crate::report::{Finding, Subject};
 use crate::resolve::Cluster;
 use crate::source::Site;
 use crate::suggest;
@@ -62,27 +62,31 @@ pub(crate) fn list_of_tables_expected(tree: &Tree, path: &Path) -> Finding {
         tree.site.clone(),
         format!("expected a list of tables for `{path}`, found {found}"),
     )
+    .about(Subject::Value(path.clone()))
     .help(format!("write [[{path}]], in double brackets, once for each entry"))
 }
 
 pub(crate) fn unknown_protocol(site: Site, name: &str, catalog: &[Entry]) -> Finding {
-    let names = || catalog.iter().map(|entry| entry.name);
+    let near = crate::hints::protocol(name, catalog);
     Finding::error(site, format!("unknown protocol \"{name}\""))
-        .help_if(suggest::nearest(name, names()).map(|near| format!("did you mean \"{near}\"?")))
-        .help(format!("available protocols: {}", suggest::list(names())))
+        .help_if(near.map(|near| format!("did you mean \"{}\"?", near.name)))
+        .help(available_protocols(catalog))
+}
+
+fn available_protocols(catalog: &[Entry]) -> String {
+    let names = catalog.iter().map(|entry| entry.name);
+    format!("available protocols: {}", suggest::list_up_to(names, catalog.len()))
 }
 
 pub(crate) fn missing_protocol(site: Site, catalog: &[Entry]) -> Finding {
     Finding::error(site, "missing required key `protocol`")
         .help("add protocol = \"...\" at the top")
-        .help(format!(
-            "available protocols: {}",
-            suggest::list(catalog.iter().map(|entry| entry.name))
-        ))
+        .help(available_protocols(catalog))
 }
 
 pub(crate) fn missing_duration(site: Site) -> Finding {
     Finding::error(site, "missing required key `duration`")
+        .about(Subject::Other)
         .help("add duration = \"20s\" at the top")
 }
 
@@ -147,6 +151,7 @@ pub(crate) fn empty_role(site: Site, plural: &str) -> Finding {
 pub(crate) fn unknown_node(site: Site, name: &str, cluster: &Cluster) -> Finding {
     let roles: Vec<&str> = cluster.roles.iter().map(|role| role.plural).collect();
     Finding::error(site, format!("unknown node `{name}`"))
+        .about(Subject::Other)
         .label("not in the cluster")
         .help_if(cluster.suggest(name).map(|near| format!("did you mean `{near}`?")))
         .help(format!(
@@ -217,6 +222,7 @@ pub(crate) fn between_needs_two(site: Site, found: usize) -> Finding {
 
 pub(crate) fn workload_without_load(site: Site) -> Finding {
     Finding::error(site, "[workload] requires `rate`, `think` or `recorded`")
+        .about(Subject::Other)
         .help("add rate = \"500/s\" for an open loop, or think = \"10ms\" for a closed one")
         .help("omit [workload] to run without operations")
 }

@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use crate::data_units::Size;
-use crate::report::Finding;
+use crate::report::{Finding, Subject};
 use crate::tree::{Data, Path, Step, Tree};
 use crate::values::Rate;
 use crate::{distribution_files, language, properties, suggest};
@@ -24,7 +24,7 @@ pub(crate) fn deserialize_error(tree: &Tree, at: &Path, message: &str, known: &[
     let mut candidates: Vec<&str> = problem.known_names().iter().map(String::as_str).collect();
     match &problem {
         Problem::Unknown { kind: NameKind::Variant, name, .. } => {
-            unknown_variant(tree, at, name, &candidates)
+            unknown_variant(tree, at, name, &candidates).about(Subject::Value(at.clone()))
         }
         Problem::Unknown { name, .. } => {
             let table = match at.split_last() {
@@ -38,8 +38,10 @@ pub(crate) fn deserialize_error(tree: &Tree, at: &Path, message: &str, known: &[
             unknown_key(tree, &table, name, &candidates)
         }
         Problem::MissingKey(key) => missing_key(tree, at, key),
-        Problem::Mismatch { expected, .. } => wrong_value(tree, at, expected).unreadable(),
-        _ => parser_error(tree, at, message).unreadable(),
+        Problem::Mismatch { expected, .. } => {
+            wrong_value(tree, at, expected).unreadable().about(Subject::Value(at.clone()))
+        }
+        _ => parser_error(tree, at, message).unreadable().about(Subject::Value(at.clone())),
     }
 }
 
@@ -73,6 +75,8 @@ pub(crate) fn unknown_key(tree: &Tree, table: &Path, key: &str, candidates: &[&s
     let near = suggest::nearest(key, names.iter().copied());
     let finding =
         Finding::error(tree.key_site(&table.key(key)), format!("unknown key `{key}` {here}"));
+    let accepted = names.iter().map(|name| (*name).to_owned()).collect();
+    let finding = finding.about(Subject::Key(table.key(key), accepted));
     let finding = match (near, language::table_for_key(key)) {
         (Some(near), _) => finding.help(format!("did you mean `{near}`?")),
         (None, Some("")) if !table.0.is_empty() => {

@@ -396,6 +396,7 @@ pub(crate) struct OnTable {
     /// Triggers when a message of this type is delivered to another node.
     pub(crate) delivered: Option<String>,
     /// Triggers when a node's current role changes to this one: `rank = "leader"`.
+    #[schemars(extend("x-alias" = "role"))]
     pub(crate) rank: Option<String>,
     /// Triggers when a disk sync starts.
     #[schemars(extend("const" = true))]

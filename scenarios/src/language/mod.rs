@@ -74,7 +74,8 @@ pub(crate) const SECTIONS: [&str; 19] = [
 /// Returns the table in which a misplaced key belongs, or an empty string for the top level.
 pub(crate) fn table_for_key(key: &str) -> Option<&'static str> {
     Some(match key {
-        "title" | "protocol" | "duration" | "seed" | "heal" | "ends_on" | "extends" | "bug" => "",
+        "title" | "protocol" | "duration" | "seed" | "heal" | "ends_on" | "extends" | "bug"
+        | "generated" => "",
         "servers" | "clients" => "[cluster]",
         "latency" | "loss" | "duplicate" | "order" | "corrupt" | "burst" | "bandwidth"
         | "queue" | "sharing" | "refuse" | "connections" | "drop_in_flight" => "[network]",
@@ -161,4 +162,10 @@ pub(crate) struct RootTable {
     /// A planted bug to enable, or a list of them, by slug or number. `--bug` overrides it.
     #[schemars(extend("default" = serde_json::json!([])))]
     pub(crate) bug: Option<Names>,
+    /// Marks a file that a swarm, a search, a property test or the shrinker wrote. With `"faults"`,
+    /// faults may overlap or have no effect. With `true`, the protocol's table may also name nodes
+    /// that the cluster lacks.
+    #[schemars(extend("default" = false, "anyOf" = [{ "type": "boolean" }, { "const": "faults" }]))]
+    #[allow(dead_code)] // Read from the tree, before the other keys are checked.
+    pub(crate) generated: Option<serde_json::Value>,
 }

@@ -15,6 +15,7 @@ pub(crate) struct Slow {
     pub(crate) nodes: Names,
     /// Processing time of each input started during the fault. Replaces `processor.step` and
     /// `processor.cost`.
+    #[schemars(extend("x-alias" = "processing_time"))]
     pub(crate) step: Distribution,
 }
 

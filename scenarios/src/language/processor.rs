@@ -18,6 +18,7 @@ pub(crate) const MAX_CORES: u32 = 1024;
 pub(crate) struct ProcessorTable {
     /// Processing time per input. Defaults to zero.
     #[schemars(extend("x-range" = "0s or more"))]
+    #[schemars(extend("x-alias" = "processing_time"))]
     pub(crate) step: Option<Distribution>,
     /// Processing time by message type, as named by the protocol. Replaces `step` for that type.
     #[schemars(extend("examples" = [{ "AppendEntries": "50us" }]))]

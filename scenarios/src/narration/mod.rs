@@ -4,7 +4,7 @@ mod condition;
 mod read;
 mod search;
 
-use rehearsal_sim::record::{NarratedStep, Narration, Record, RowKind, StageOptions};
+use rehearsal_sim::record::{Glossary, NarratedStep, Narration, Record, RowKind, StageOptions};
 
 use self::condition::Condition;
 pub(crate) use self::read::read;
@@ -14,6 +14,9 @@ use crate::load::Loaded;
 pub(crate) const KEYS: [&str; 2] = ["step", "stage"];
 /// Starts the lines of a leading comment that are meant for the tests of bundled scenarios.
 const TEST_DIRECTIVE: &str = "Fails with:";
+
+/// The view field for a node's current role, and its alias.
+const ROLE: (&str, &str) = ("rank", "role");
 
 /// The `[[step]]` and `[stage]` tables of a scenario.
 #[derive(Debug, Default)]
@@ -65,12 +68,17 @@ impl Loaded {
     /// step that did not occur, and for each stage field that no node has. Not a stable API.
     pub fn narrate(&self, record: &mut Record) -> Vec<String> {
         let mut narration = Narration { stage: self.script.stage.clone(), ..self.introduction() };
+        narration.glossary = self.glossary();
         let mut warnings = Vec::new();
         if !record.trace.is_empty() {
-            narration.steps = search::locate(&self.script.steps, record);
-            for (number, step) in (1..).zip(&narration.steps) {
+            narration.steps = search::locate(&self.script.steps, record, self.entry.vocabulary());
+            let reached = mark_unreached(&self.script.steps, &mut narration.steps, record);
+            for (number, step) in (1..).zip(&narration.steps[..reached]) {
                 let missing = step.missing.iter();
                 warnings.extend(missing.map(|why| format!("step {number} did not occur: {why}")));
+            }
+            for field in &mut narration.stage.fields {
+                *field = field_name(record, field).to_owned();
             }
             let unknown = narration.stage.fields.iter().filter(|field| !has_field(record, field));
             warnings.extend(unknown.map(|field| format!("stage.fields: no node has {field:?}")));
@@ -78,6 +86,45 @@ impl Loaded {
         record.trace.set_narration(narration);
         warnings
     }
+
+    fn glossary(&self) -> Glossary {
+        let own = |pairs: &[(&str, &str)]| {
+            pairs.iter().map(|(name, text)| ((*name).to_owned(), (*text).to_owned())).collect()
+        };
+        let invariants = (self.entry.invariants)().into_iter().map(|one| (one.name, one.sentence));
+        let progress = ("progress", "work keeps completing once the faults have ended");
+        let vocabulary = self.entry.vocabulary();
+        Glossary {
+            properties: own(&Vec::from_iter(invariants.chain([progress]))),
+            messages: own(vocabulary.messages),
+            timers: own(vocabulary.timers),
+            notation: own(vocabulary.notation),
+        }
+    }
+}
+
+/// Marks the final steps that an unexpected violation prevented by ending the run. Returns the
+/// number of steps before them.
+fn mark_unreached(steps: &[Step], located: &mut [NarratedStep], record: &Record) -> usize {
+    let end_ns = record.head.virtual_ns;
+    let violations = record.head.timed_violations();
+    let is_cut_short = end_ns < record.duration_ns
+        && violations.iter().any(|one| !one.is_expected && one.at_ns == end_ns);
+    let mut reached = steps.len();
+    for (step, shown) in steps.iter().zip(located).rev() {
+        if !is_cut_short || shown.missing.is_none() || step.window.1 < end_ns {
+            break;
+        }
+        shown.missing = Some("a violation ended the run first".to_owned());
+        reached -= 1;
+    }
+    reached
+}
+
+/// The view field that a scenario means. `role` is an alias, unless the protocol has such a field.
+fn field_name<'a>(record: &Record, written: &'a str) -> &'a str {
+    let (name, alias) = ROLE;
+    if written == alias && !has_field(record, alias) { name } else { written }
 }
 
 fn has_field(record: &Record, name: &str) -> bool {

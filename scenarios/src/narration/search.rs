@@ -8,9 +8,10 @@ use rehearsal_sim::record::{
     CallOutcome, Detail, Health, NarratedStep, Record, Row, RowKind, readable,
 };
 use rehearsal_sim::time::SimTime;
+use rehearsal_sim::vocabulary::{Vocabulary, alias};
 
 use super::condition::{Condition, has_words};
-use super::{Event, Step};
+use super::{Event, ROLE, Step, field_name};
 
 /// The name under which `state` refers to the clients' operations.
 pub(super) const WORKLOAD: &str = "workload";
@@ -34,6 +35,7 @@ type Timeline = Vec<(u64, Option<String>)>;
 /// An index of the parts of a run that the steps refer to.
 struct Run<'a> {
     record: &'a Record,
+    vocabulary: Vocabulary,
     /// The timelines by node and field name.
     fields: BTreeMap<(&'a str, &'a str), Timeline>,
     calls: Vec<u64>,
@@ -44,11 +46,11 @@ struct Run<'a> {
 }
 
 /// Returns each step with its time, or with the reason why it did not occur.
-pub(super) fn locate(steps: &[Step], record: &Record) -> Vec<NarratedStep> {
+pub(super) fn locate(steps: &[Step], record: &Record, vocabulary: Vocabulary) -> Vec<NarratedStep> {
     if steps.is_empty() {
         return Vec::new();
     }
-    let run = Run::index(record, steps);
+    let run = Run::index(record, steps, vocabulary);
     let mut position = Position::default();
     let locate = |step: &Step| {
         let missing = run.find(step, position).map(|found| position = found).err();
@@ -58,11 +60,19 @@ pub(super) fn locate(steps: &[Step], record: &Record) -> Vec<NarratedStep> {
 }
 
 impl<'a> Run<'a> {
-    fn index(record: &'a Record, steps: &'a [Step]) -> Run<'a> {
-        let mut run =
-            Run { record, fields: BTreeMap::new(), calls: vec![], sent: vec![], replies: vec![] };
-        for condition in steps.iter().flat_map(|step| &step.state) {
-            run.fields.insert((&condition.node, &condition.field), Vec::new());
+    fn index(record: &'a Record, steps: &'a [Step], vocabulary: Vocabulary) -> Run<'a> {
+        let mut run = Run {
+            record,
+            vocabulary,
+            fields: BTreeMap::new(),
+            calls: vec![],
+            sent: vec![],
+            replies: vec![],
+        };
+        let conditions = steps.iter().flat_map(|step| &step.state);
+        let fields = Vec::from_iter(conditions.map(|one| (one, field_name(record, &one.field))));
+        for (condition, field) in &fields {
+            run.fields.insert((&condition.node, field), Vec::new());
         }
         let (mut pending, mut clients) = (BTreeMap::new(), BTreeSet::new());
         for row in record.trace.rows() {
@@ -91,7 +101,22 @@ impl<'a> Run<'a> {
                 }),
             }
         }
+        for (condition, field) in fields.into_iter().filter(|(one, field)| one.field != *field) {
+            let timeline = run.fields[&(condition.node.as_str(), field)].clone();
+            run.fields.insert((&condition.node, &condition.field), timeline);
+        }
         run
+    }
+
+    /// Lists the fields that a node has at any time.
+    fn list_fields(&self, node: &str) -> String {
+        let mut fields = BTreeSet::from([PROCESS]);
+        for row in self.record.trace.rows().filter(|row| self.name(row.node) == Some(node)) {
+            row.for_each_change(&mut |field, _| {
+                fields.insert(if field == ROLE.0 { ROLE.1 } else { field });
+            });
+        }
+        crate::suggest::list_up_to(fields, usize::MAX)
     }
 
     fn name(&self, node: Option<u32>) -> Option<&'a str> {
@@ -145,7 +170,7 @@ impl<'a> Run<'a> {
         let cause = match self.health(node, at_ns) {
             Some(Health::Down) => format!(", because {node} is down"),
             Some(_) if timeline.all(|(_, value)| value.is_none()) => {
-                "; `rehearsal trace --kind view` shows the fields that exist".to_owned()
+                format!("; {node} has the fields {}", self.list_fields(node))
             }
             _ => String::new(),
         };
@@ -175,7 +200,8 @@ impl<'a> Run<'a> {
             Some(event) if event.kind == RowKind::Violation => {
                 let all = self.record.head.timed_violations().into_iter();
                 let found = all.filter(|one| {
-                    has_words(&format!("{} {}", one.property, one.message), &event.words)
+                    let title = self.record.head.property_title(one.property);
+                    has_words(&format!("{title} {}", one.message), &event.words)
                 });
                 Box::new(found.map(move |one| at(one.at_ns)))
             }
@@ -191,7 +217,18 @@ impl<'a> Run<'a> {
         row.kind == event.kind
             && is(&event.node, row.node)
             && is(&event.peer, row.peer)
-            && has_words(&format!("{} {}", row.message().0, row.display()), &event.words)
+            && has_words(&self.words(row), &event.words)
+    }
+
+    /// A row's text, with both names of its message or timer.
+    fn words(&self, row: &Row<'_>) -> String {
+        let message = row.message().0;
+        let timer = || row.payload().split(['(', ' ']).next().unwrap_or_default();
+        let label = match row.kind {
+            RowKind::Timer => alias(self.vocabulary.timers, timer()),
+            _ => alias(self.vocabulary.messages, message),
+        };
+        format!("{message} {} {}", label.unwrap_or_default(), row.display())
     }
 
     /// The value of a condition's field at the end of an instant. A node that is down keeps its

@@ -32,7 +32,7 @@ use crate::{diagnose, suggest};
 
 /// The schema keyword that lists the product's settings that are not modelled. A trailing `*`
 /// matches any suffix.
-const KEYWORD: &str = "x-properties";
+pub(crate) const KEYWORD: &str = "x-properties";
 /// The schema keyword that lists the aliases of a setting, from highest to lowest precedence.
 const NAMES: &str = "x-names";
 /// The schema keyword that lists the unmodelled settings that can change the real product's

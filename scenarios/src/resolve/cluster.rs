@@ -42,6 +42,16 @@ const DYNAMIC_TARGETS: [(&str, Target); 8] = [
     ("peer", Target::Peer),
 ];
 
+/// Words that users try, each with the dynamic target to suggest.
+const TARGET_GUESSES: [(&str, &str); 6] = [
+    ("rest", "others"),
+    ("remaining", "others"),
+    ("random", "any"),
+    ("one", "any"),
+    ("master", "leader"),
+    ("primary", "leader"),
+];
+
 /// Returns the name of a dynamic target, or `None` for a fixed list of nodes.
 pub(crate) fn dynamic_target_name(target: &Target) -> Option<&str> {
     match target {
@@ -156,10 +166,19 @@ impl Cluster {
 
     /// Suggests a valid target name for an unknown one.
     pub(crate) fn suggest(&self, name: &str) -> Option<String> {
-        // Users often write `server2` for the node `n2`.
-        if let Some(first) = self.roles.first()
-            && let Some(number) = name.strip_prefix(first.singular)
-            && let Some(node) = self.node(&format!("n{}", number.trim_matches(['-', '_', ' '])))
+        if let Some((_, target)) = TARGET_GUESSES.iter().find(|(guess, _)| *guess == name) {
+            return Some((*target).to_owned());
+        }
+        if let Some(role) = self.roles.iter().position(|role| role.singular == name) {
+            return self.of_role(role).first().map(|node| self.name(*node).to_owned());
+        }
+        // Users often write `server-2` or `node2` for the node `n2`.
+        let prefix = name.trim_end_matches(|letter: char| letter.is_ascii_digit());
+        let (role, number) = (prefix.trim_end_matches(['-', '_', ' ']), &name[prefix.len()..]);
+        let is_first_role =
+            self.roles.first().is_some_and(|first| first.singular.starts_with(role));
+        if (is_first_role || ["node", "server"].contains(&role))
+            && let Some(node) = self.node(&format!("n{number}"))
         {
             return Some(self.name(node).to_owned());
         }
@@ -214,7 +233,12 @@ impl Cluster {
             }
             return Some(nodes);
         }
-        ctx.report(diagnose::unknown_node(ctx.site(at), name, self));
+        let dynamic = (Path::of("fault").is_prefix_of(at) && name.ends_with(char::is_alphabetic))
+            .then(|| {
+                let names = crate::suggest::list(DYNAMIC_TARGETS.map(|(name, _)| name));
+                format!("a fault can also target {names}")
+            });
+        ctx.report(diagnose::unknown_node(ctx.site(at), name, self).help_if(dynamic));
         None
     }
 

@@ -276,7 +276,8 @@ fn bugs(
     let mut bugs = Some(Vec::new());
     let Some(names) = names else { return bugs };
     for (name, at) in with_paths(names, path) {
-        let found = known.iter().position(|bug| bug.slug == name || bug.id == Some(name));
+        let exact = known.iter().position(|bug| bug.slug == name || bug.id == Some(name));
+        let found = exact.or_else(|| known.iter().position(|bug| entry.names_bug(name, bug)));
         match (found, &mut bugs) {
             (None, _) => {
                 ctx.report(diagnose::unknown_bug(ctx.site(&at), name, entry.name, &known));

@@ -3,6 +3,7 @@
 use rehearsal_sim::time::Span;
 use serde_json::{Map, Value, json};
 
+use crate::generated::{self, Generated};
 use crate::sizes::Sizes;
 use crate::toml_text;
 
@@ -23,10 +24,14 @@ impl Candidate {
         toml_text::document(&self.0)
     }
 
-    /// Formats the scenario as TOML, preceded by the `# cluster-sizes:` directive if `sizes` is
-    /// given.
-    pub(super) fn text_with(&self, sizes: Option<&Sizes>) -> String {
-        sizes.map_or_else(String::new, |sizes| format!("{sizes}\n")) + &self.text()
+    /// Formats the scenario as TOML with its `generated` key, preceded by the `# cluster-sizes:`
+    /// directive if `sizes` is given.
+    pub(super) fn text_with(&self, sizes: Option<&Sizes>, generated: Generated) -> String {
+        let text = match generated {
+            Generated::Nothing => self.text(),
+            _ => self.with(&[generated::KEY], generated.value()).text(),
+        };
+        sizes.map_or_else(String::new, |sizes| format!("{sizes}\n")) + &text
     }
 
     /// Returns the top-level keys, including the names of tables.

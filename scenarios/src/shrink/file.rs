@@ -5,6 +5,7 @@ use serde_json::json;
 
 use super::search::ShrinkSearch;
 use super::{Size, StopReason};
+use crate::generated::Generated;
 
 /// The maximum line width of the header comment.
 const WIDTH: usize = 100;
@@ -56,7 +57,7 @@ pub(super) fn write(
     }
     let title = format!("{}: a counterexample to {property}", search.entry.name);
     let candidate = search.best.candidate.with(&["title"], json!(title));
-    page + &search.text(&candidate)
+    page + &candidate.text_with(search.sizes.as_ref(), Generated::Everything)
 }
 
 /// Wraps `text` into TOML comment lines.

@@ -32,8 +32,8 @@ use rehearsal_sim::record::{Record, RunVerdict, Violation, ViolationKind};
 use self::candidate::Candidate;
 use self::search::ShrinkSearch;
 use crate::control::Control;
-use crate::generated::load_candidate;
 use crate::load::Loaded;
+use crate::load::load_candidate;
 use crate::report::Report;
 
 /// Runs plans on behalf of the shrinker.
@@ -320,7 +320,7 @@ impl Loaded {
         let candidate = Candidate::new(&self.whole).with(&["seed"], serde_json::json!(seed));
         Ok(candidate
             .with(&["title"], serde_json::json!(self.plan.title))
-            .text_with(self.sizes.as_ref()))
+            .text_with(self.sizes.as_ref(), self.generated))
     }
 
     /// The former name of [`Self::standalone_text`].

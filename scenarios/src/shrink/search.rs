@@ -10,8 +10,9 @@ use rehearsal_sim::record::{Record, Violation};
 use super::candidate::Candidate;
 use super::{Budget, Runner, ShrinkCost, Size, StopReason};
 use crate::control::{Control, has_bugs, is_same_failure, without_bugs};
-use crate::generated::load_candidate;
+use crate::generated::Generated;
 use crate::load::Loaded;
+use crate::load::load_candidate;
 use crate::report::Severity;
 use crate::sizes::Sizes;
 
@@ -46,6 +47,7 @@ pub(super) struct ShrinkSearch<'a> {
     /// must be at least as conclusive. `None` if the original has no planted bug.
     pub(super) control: Option<Control>,
     pub(super) sizes: Option<Sizes>,
+    generated: Generated,
     /// The number of warnings about the original scenario. A candidate must not have more, which
     /// keeps it within the configurations that the protocol supports.
     warnings: usize,
@@ -77,6 +79,7 @@ impl<'a> ShrinkSearch<'a> {
             name,
             goal,
             control: None,
+            generated: loaded.generated,
             sizes: loaded.sizes.clone(),
             warnings: warnings(loaded),
             max_fault_operations: best.fault_operations(),
@@ -233,7 +236,7 @@ impl<'a> ShrinkSearch<'a> {
     /// Formats a candidate as a scenario file. It keeps the permitted cluster sizes, so that the
     /// file can be shrunk again.
     pub(super) fn text(&self, candidate: &Candidate) -> String {
-        candidate.text_with(self.sizes.as_ref())
+        candidate.text_with(self.sizes.as_ref(), self.generated)
     }
 
     /// Returns the size of the best scenario.

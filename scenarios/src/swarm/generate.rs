@@ -16,7 +16,8 @@ pub(super) fn scenario_text(
     seed: u64,
     profile: &str,
 ) -> (String, Vec<&'static str>) {
-    let (scenario, enabled) = scenario_json(swarm, seed, profile, swarm.budget.is_none());
+    let (mut scenario, enabled) = scenario_json(swarm, seed, profile, swarm.budget.is_none());
+    scenario.insert(crate::generated::KEY.to_owned(), json!(true));
     let families = match enabled.is_empty() {
         true => "no fault families".to_owned(),
         false => enabled.join(", "),

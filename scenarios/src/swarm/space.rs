@@ -68,11 +68,13 @@ impl SearchSpace<'_> {
     /// Returns the diagnostics of an invalid variant.
     pub fn load(self, variant: &Map<String, Value>, seed: u64) -> Result<(String, Plan), Report> {
         let name = &self.0.plan.scenario;
+        let mut variant = variant.clone();
+        variant.insert(crate::generated::KEY.to_owned(), true.into());
         let text = format!(
             "# Scenario generated from {} with the settings of seed {seed}: profile guided.\n{}\n{}",
             name.replace(char::is_control, " "),
             self.sizes(),
-            toml_text::document(variant)
+            toml_text::document(&variant)
         );
         let plan = self.reload(&text)?;
         Ok((text, plan))

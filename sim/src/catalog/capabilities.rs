@@ -8,10 +8,12 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::{ConfigError, Entry, downcast_config};
+use crate::bug::BugInfo;
 use crate::plan::{ErasedConfig, Plan};
 use crate::protocol::{Config, ConfigDiagnostic, NodeGroups, NodePosition, Protocol};
 use crate::time::Span;
 use crate::uses::Uses;
+use crate::vocabulary::{self, Vocabulary};
 
 /// The reserved argument that makes [`Entry::configure`] return the [`Capabilities`].
 const QUERY: &str = "rehearsal:layout";
@@ -19,6 +21,7 @@ const QUERY: &str = "rehearsal:layout";
 #[derive(Clone, Copy)]
 struct Capabilities {
     aliases: &'static [&'static str],
+    vocabulary: Vocabulary,
     prefers_fifo: bool,
     has_groups: bool,
     groups: fn(&ErasedConfig) -> Option<NodeGroups>,
@@ -37,6 +40,7 @@ pub(super) fn configure<P: Protocol>(table: &Value) -> Result<ErasedConfig, Conf
     }
     Ok(ErasedConfig(Arc::new(Capabilities {
         aliases: P::ALIASES,
+        vocabulary: P::VOCABULARY,
         prefers_fifo: P::PREFERS_FIFO,
         has_groups: P::Config::NODE_GROUPS.is_some(),
         groups: |config| Some(P::Config::NODE_GROUPS?(downcast_config(config))),
@@ -60,14 +64,30 @@ impl Entry {
         self.capabilities().map_or(&[], |capabilities| capabilities.aliases)
     }
 
+    /// See [`Protocol::VOCABULARY`].
+    pub fn vocabulary(&self) -> Vocabulary {
+        self.capabilities().map_or(Vocabulary::NONE, |capabilities| capabilities.vocabulary)
+    }
+
+    /// Whether `name` is the slug, the alias or the ID of one of this protocol's bugs.
+    pub fn names_bug(&self, name: &str, bug: &BugInfo) -> bool {
+        let names = [Some(bug.slug), bug.id, vocabulary::alias(self.vocabulary().bugs, bug.slug)];
+        names.into_iter().flatten().any(|known| vocabulary::is_same_name(known, name))
+    }
+
     /// See [`Protocol::PREFERS_FIFO`].
     pub fn prefers_fifo(&self) -> bool {
         self.capabilities().is_some_and(|capabilities| capabilities.prefers_fifo)
     }
 
+    /// Whether `name` is this protocol's name or an alias, spelled with `-` or `_`.
+    pub fn is_named(&self, name: &str) -> bool {
+        self.aliases().iter().chain([&self.name]).any(|own| vocabulary::is_same_name(own, name))
+    }
+
     /// The entry with this name, or else with this alias.
     pub fn find<'c>(catalog: &'c [Entry], name: &str) -> Option<&'c Entry> {
-        let by_alias = || catalog.iter().find(|entry| entry.aliases().contains(&name));
+        let by_alias = || catalog.iter().find(|entry| entry.is_named(name));
         catalog.iter().find(|entry| entry.name == name).or_else(by_alias)
     }
 

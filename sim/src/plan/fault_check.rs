@@ -12,6 +12,8 @@ pub struct FaultCheck {
     pub on_miss: OnMiss,
     /// The indexes of the faults that are allowed to have no effect.
     pub optional: Vec<usize>,
+    /// Whether the faults after the scripted ones were chosen at random.
+    pub is_generated: bool,
 }
 
 /// How to report a scripted fault that could have had an effect, but had none with this seed.

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use rehearsal_core::sort::CompactSort;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::{Measured, RunSummary, RunVerdict};
 use crate::invariant::Evidence;
@@ -63,12 +63,34 @@ pub struct Warning {
     pub text: String,
     /// The number of affected items, if applicable.
     pub count: Option<u64>,
+    kind: WarningKind,
+}
+
+/// Determines where a [`Warning`] is shown. Not a stable API.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum WarningKind {
+    /// A notable result, such as lost data.
+    Outcome,
+    /// A fault missed, or had an ordinary consequence. Runs with generated faults omit these.
+    Fault,
+    /// Some kind of work never succeeded, so the checks examined little.
+    Coverage,
+    /// The program under test misbehaved, whatever the faults were.
+    Program,
+}
+
+impl WarningKind {
+    /// The suffix of a stored warning's index. A warning without one is an outcome.
+    const SUFFIXES: [(WarningKind, &str); 3] = [
+        (WarningKind::Fault, ":fault"),
+        (WarningKind::Coverage, ":coverage"),
+        (WarningKind::Program, ":program"),
+    ];
 }
 
 impl Warning {
-    pub(crate) const FAULTS_NOT_INJECTED: &str = "faults never injected";
-    const FAULTS_WITHOUT_TARGET: &str = "faults that hit no node";
-
     /// If `text` is the warning about an expected violation, returns the name of the violated
     /// property. It takes text because stored sweeps identify their warnings only by
     /// [`Warning::text`].
@@ -77,10 +99,14 @@ impl Warning {
         text.strip_suffix(AS_EXPECTED)
     }
 
-    /// Whether a warning counts faults that missed their trigger or their target.
+    pub(crate) fn new(text: &str, count: Option<u64>, kind: WarningKind) -> Warning {
+        Warning { text: text.to_owned(), count, kind }
+    }
+
+    /// The warning's kind. Not a stable API.
     #[doc(hidden)]
-    pub fn is_about_missed_faults(text: &str) -> bool {
-        [Warning::FAULTS_NOT_INJECTED, Warning::FAULTS_WITHOUT_TARGET].contains(&text)
+    pub fn kind(&self) -> WarningKind {
+        self.kind
     }
 }
 
@@ -141,7 +167,18 @@ impl EvidenceWriter<'_> {
     }
 
     pub(crate) fn warning(&mut self, index: usize, warning: &Warning) {
-        self.put("warning|", &index.to_string(), &warning.text, warning.count.unwrap_or(0));
+        let suffix = WarningKind::SUFFIXES.iter().find(|(kind, _)| *kind == warning.kind);
+        let index = format!("{index}{}", suffix.map_or("", |(_, suffix)| suffix));
+        self.put("warning|", &index, &warning.text, warning.count.unwrap_or(0));
+    }
+
+    /// Stores that the run's faults were generated.
+    pub(crate) fn generated(&mut self) {
+        self.put("generated|", "", "", 0);
+    }
+
+    pub(crate) fn label(&mut self, property: &str, label: &str) {
+        self.put("label|", property, label, 0);
     }
 
     /// Stores the number of checks that are undecided only because a fault had no effect with this
@@ -321,22 +358,43 @@ impl RunSummary {
     /// Returns the caveats to report with the verdict, the most important first.
     pub fn warnings(&self) -> Vec<Warning> {
         let mut all = Vec::new();
-        let mut add = |text: &str, count: u64| {
-            all.push(Warning { text: text.to_owned(), count: (count > 0).then_some(count) });
+        let mut add = |text: &str, count: u64, kind| {
+            all.push(Warning::new(text, (count > 0).then_some(count), kind));
         };
         for property in self.expected_violations() {
-            add(&format!("{property}{AS_EXPECTED}"), 0);
+            add(&format!("{property}{AS_EXPECTED}"), 0, WarningKind::Outcome);
         }
         if self.operations.called > 0 && self.operations.ok == 0 {
-            add("no operation succeeded", 0);
+            add("no operation succeeded", 0, WarningKind::Coverage);
         } else if self.legally_stuck.is_some() {
-            add("operations were stalled at the end", 0);
+            add("operations were stalled at the end", 0, WarningKind::Outcome);
         }
-        self.stored("warning|").for_each(|(_, text, count)| add(text, count));
+        for (index, text, count) in self.stored("warning|") {
+            let kind = WarningKind::SUFFIXES.iter().find(|(_, suffix)| index.ends_with(suffix));
+            add(text, count, kind.map_or(WarningKind::Outcome, |(kind, _)| *kind));
+        }
         if let Some(missed @ 1..) = self.metrics.get("faults_missed") {
-            add(Warning::FAULTS_WITHOUT_TARGET, missed.unsigned_abs());
+            add("faults that hit no node", missed.unsigned_abs(), WarningKind::Fault);
+        }
+        if self.stored("generated|").next().is_some() {
+            all.retain(|warning| warning.kind != WarningKind::Fault);
         }
         all
+    }
+
+    /// Replaces the released names of properties with their standard names, for display. Not a
+    /// stable API.
+    #[doc(hidden)]
+    pub fn labelled(&self, text: &str) -> String {
+        let labels = self.stored("label|");
+        labels.fold(text.to_owned(), |text, (name, label, _)| text.replace(name, label))
+    }
+
+    /// A property's standard name, followed by its name in JSON if that differs. Not a stable API.
+    #[doc(hidden)]
+    pub fn property_title(&self, name: &str) -> String {
+        let label = self.labelled(name);
+        if label == name { label } else { format!("{label} ({name})") }
     }
 
     /// The verdict's reason and the [warnings](RunSummary::warnings), in one line.

@@ -14,6 +14,22 @@ pub struct Narration {
     pub steps: Vec<NarratedStep>,
     /// The scenario's `[stage]` table.
     pub stage: StageOptions,
+    /// The protocol's terms.
+    pub glossary: Glossary,
+}
+
+/// The descriptions and labels of a protocol's items, each after the item's name.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Glossary {
+    /// The description of each property.
+    pub properties: Vec<(String, String)>,
+    /// The labels of message kinds.
+    pub messages: Vec<(String, String)>,
+    /// The labels of timer kinds.
+    pub timers: Vec<(String, String)>,
+    /// See [`Vocabulary::notation`](crate::vocabulary::Vocabulary::notation).
+    pub notation: Vec<(String, String)>,
 }
 
 /// A caption and the instant of the run that it describes.

@@ -288,6 +288,7 @@ impl<P: Protocol> Checker for Direct<'_, P> {
 
     fn assess(&mut self, env: &mut Environment, run: &mut Assessment) {
         run.key_figures = P::KEY_FIGURES;
+        run.label_properties(P::VOCABULARY.properties);
         let kind = ViolationKind::Safety;
         let was_safe = env.violations.iter().all(|violation| violation.kind != kind);
         for active in &mut self.monitors {

@@ -294,7 +294,7 @@ impl<'a> dyn Engine<'a> + '_ {
             return Finding::unexamined(NO_LEADER, "leaders");
         }
         let leaders = self.leaders(window);
-        let measured = format!("{leaders} in one term at one instant");
+        let measured = format!("{} in a term", Evidence::new(leaders.into(), "concurrent leaders"));
         if most == 0 || leaders > most {
             return Finding::new(&measured, leaders <= most, self.events());
         }

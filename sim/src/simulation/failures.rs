@@ -2,7 +2,7 @@
 
 use super::operation_log::{ALL_TIME, OperationLog, Row, Status};
 use super::progress::UNANSWERED;
-use crate::record::Warning;
+use crate::record::{Warning, WarningKind};
 use crate::time::{SimTime, Span};
 
 /// The minimum number of failures for a warning. Fewer can occur by chance.
@@ -121,11 +121,13 @@ impl OperationLog {
         } else if lost * 2 > counts.called {
             ("most operations failed, timed out or are still pending", lost)
         } else if failed * 10 > counts.called {
-            ("over 10% of the operations failed or timed out", failed)
+            ("10% to 50% of the operations failed or timed out", failed)
         } else {
-            ("over 10% of the operations failed, timed out or are still pending", lost)
+            ("10% to 50% of the operations failed, timed out or are still pending", lost)
         };
-        Some(Warning { text: text.to_owned(), count: Some(count) })
+        let is_ordinary = failed * 2 >= lost && !is_collapse && lost * 2 <= counts.called;
+        let kind = if is_ordinary { WarningKind::Fault } else { WarningKind::Outcome };
+        Some(Warning::new(text, Some(count), kind))
     }
 
     /// Whether operations still succeed at the end, but take much longer than the fastest did.

@@ -8,7 +8,7 @@ use super::run::RunOutcome;
 use crate::assessment::{Assessment, JobStatus};
 use crate::check::{Budget, Verdict};
 use crate::plan::{Expect, OnMiss, RunOptions};
-use crate::record::{EvidenceWriter, Measured, RunVerdict, Violation, ViolationKind, Warning};
+use crate::record::{EvidenceWriter, Measured, RunVerdict, Violation, ViolationKind, WarningKind};
 use crate::time::Span;
 
 /// The property that the linearizability checker decides.
@@ -127,7 +127,7 @@ impl<'a> dyn Engine<'a> + '_ {
         let elapsed = Span(self.env().now.0);
         let mut assessment = Assessment::new(self.metrics(), self.plan().duration, elapsed);
         if self.no_server_ran() {
-            assessment.warn(NO_SERVER);
+            assessment.warn_as(WarningKind::Coverage, NO_SERVER);
         }
         let (unmeasured, reason) = self.unmeasured_leadership();
         assessment.unchecked(unmeasured, reason);
@@ -169,11 +169,11 @@ impl<'a> dyn Engine<'a> + '_ {
         let calm_since = is_calm.then(|| env.last_fault_end.after(recovery));
         run.warnings.extend(env.operation_log.failure_warning(calm_since, env.now));
         let looping = env.faults.exits.values().filter(|exits| **exits >= RESTART_LOOP);
-        run.warn_metric("stops_forced", "processes killed at the end of their grace period");
+        run.warn_fault_metric("stops_forced", "processes killed at the end of their grace period");
         if let Some(warning) = self.unfinished_rollout() {
-            run.warn(&warning);
+            run.warn_as(WarningKind::Fault, &warning);
         }
-        run.warn_count("processes in a restart loop", looping.count() as u64);
+        run.warn_fault_count("processes in a restart loop", looping.count() as u64);
         for violation in &results.violations {
             match violation.property.as_str() {
                 "message_storm" => run.warn("`limits.in_flight` ended the simulation"),
@@ -184,7 +184,10 @@ impl<'a> dyn Engine<'a> + '_ {
         if let Some(Verdict::Inconclusive(_)) = results.history {
             run.warn("the linearizability check reached its limit");
         }
-        run.warn_metric("damage_withheld", "disk damage withheld by the `disk.damage` budget");
+        run.warn_fault_metric(
+            "damage_withheld",
+            "disk damage withheld by the `disk.damage` budget",
+        );
         for Ineffective { fault, .. } in ineffective {
             if !self.is_counted_as_missed(*fault) {
                 run.warn(&format!("fault {} had no effect", fault + 1));
@@ -207,19 +210,22 @@ impl<'a> dyn Engine<'a> + '_ {
                 && results.history.is_some()
                 && self.checker().has_only_blind_writes()
             {
-                run.warn("no read succeeded, so linearizability is barely tested");
+                run.warn_as(
+                    WarningKind::Coverage,
+                    "no read succeeded, so linearizability is barely tested",
+                );
             } else if results.is_read_back == Some(false) && results.stall.is_none() {
-                run.warn(NOT_READ_BACK);
+                run.warn_as(WarningKind::Coverage, NOT_READ_BACK);
             }
             if operations.called == 0 && self.env().workload.is_some() {
-                run.warn("the workload issued no operation");
+                run.warn_as(WarningKind::Coverage, "the workload issued no operation");
             }
             let invariants = results.invariants.iter().map(|(_, evidence)| evidence);
             let mut all = invariants.chain(findings.iter().chain([&progress]).map(|f| &f.evidence));
             if all.all(|evidence| evidence.count == 0) {
-                run.warn("nothing was checked");
+                run.warn_as(WarningKind::Coverage, "nothing was checked");
             }
-            run.warn_count(Warning::FAULTS_NOT_INJECTED, self.faults_not_injected());
+            self.warn_of_faults_not_injected(run);
         }
         let (figures, unchecked): (Vec<_>, Vec<_>) = run
             .key_figures
@@ -227,6 +233,9 @@ impl<'a> dyn Engine<'a> + '_ {
             .copied()
             .partition(|(metric, _)| run.why_unchecked(metric).is_none());
         let mut writer = EvidenceWriter(&mut run.metrics);
+        if self.plan().fault_check().is_generated {
+            writer.generated();
+        }
         unchecked.iter().for_each(|(metric, _)| writer.undecided(metric));
         self.unmeasured_leadership().0.iter().for_each(|metric| writer.undecided(metric));
         for (index, (metric, label)) in (0..).zip(figures) {

@@ -117,7 +117,7 @@ fn leaders_are_counted_per_term_and_instant() {
         ],
     );
     let at_most = Expect::LeadersAtMost;
-    assert_threshold(&plan, at_most(2), at_most(1), "2 in one term at one instant");
+    assert_threshold(&plan, at_most(2), at_most(1), "2 concurrent leaders in a term");
     let in_window = |plan: &Plan, from, to| {
         let expectation = Expectation { during: Some((ms(from), ms(to))), ..expecting(at_most(1)) };
         evaluate(plan, expectation).0.measured.remove(0)

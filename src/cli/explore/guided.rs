@@ -5,7 +5,7 @@ use std::path::Path;
 use rehearsal_experiments::explore::{Counterexample, Exploration, Guided};
 use rehearsal_scenarios::Loaded;
 use rehearsal_sim::catalog::Entry;
-use rehearsal_sim::record::{Measured, Warning};
+use rehearsal_sim::record::Measured;
 use serde_json::json;
 
 use super::Args;
@@ -156,10 +156,6 @@ impl Output<'_> {
                 escape_controls(name)
             );
         }
-        // Randomly generated faults often have no trigger or target in a run. That is expected, so
-        // drop the warnings about them.
-        let mut evidence = evidence.clone();
-        evidence.warnings.retain(|text, _| !Warning::is_about_missed_faults(text));
         for line in evidence.warning_lines(self.result.runs) {
             text += &format!("warning       {}\n", escape_controls(&line));
         }

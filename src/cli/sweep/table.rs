@@ -270,7 +270,7 @@ pub(super) fn describe(
         for violation in &head.violations {
             let at = SimTime(violation.at_ns);
             let message = print::lines(&violation.message).join("\n    ");
-            writeln!(out, "  {} at {at}: {message}", violation.property)?;
+            writeln!(out, "  {} at {at}: {message}", head.property_title(&violation.property))?;
         }
     }
     // A violation that ends a run leaves many expectations inconclusive for the same reason, so

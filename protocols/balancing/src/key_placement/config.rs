@@ -76,6 +76,7 @@ pub struct Config {
     pub heartbeat: Span,
     /// Failure detection timeout: a client stops using a cache that has been silent for this long.
     /// Must exceed `heartbeat`. Default 350ms.
+    #[schemars(extend("x-alias" = "heartbeat_timeout"))]
     pub silence: Span,
     /// Time that a client waits for a response before it retries. Must be positive, and should
     /// exceed the round-trip time plus `load_time`. Default 100ms.

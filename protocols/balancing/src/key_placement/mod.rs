@@ -42,6 +42,7 @@ use rehearsal_sim::protocol::{
 use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
+use rehearsal_sim::vocabulary::Vocabulary;
 
 pub use bugs::Bug;
 #[doc(hidden)]
@@ -124,6 +125,13 @@ type Fx<'a> = Effects<'a, KeyPlacement>;
 
 impl Protocol for KeyPlacement {
     const NAME: &'static str = "key-placement";
+    const VOCABULARY: Vocabulary = Vocabulary {
+        properties: &[("keys_stay", "minimal_disruption")],
+        messages: &[("Here", "Heartbeat")],
+        timers: &[("Beat", "Heartbeat"), ("Silent", "Timeout"), ("Again", "Retry")],
+        keywords: &["hashing", "consistent-hashing"],
+        ..Vocabulary::NONE
+    };
     const SUMMARY: &'static str =
         "clients map keys to caches by consistent, rendezvous or modulo hashing";
     const INVARIANTS: &'static [Invariant<Event>] = &[invariants::keys_stay::INVARIANT];

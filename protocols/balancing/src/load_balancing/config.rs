@@ -66,6 +66,7 @@ pub struct Config {
     /// Service time distribution on a backend with speed 1. It is sampled when a request is
     /// created, so every policy is tested with the same requests. Default: exponential with a mean
     /// of 10ms.
+    #[schemars(extend("x-alias" = "service_time"))]
     pub demand: ServiceTime,
     /// Additional service time per kilobyte of request payload (`size` in `[workload]`).
     /// Default 0s: size affects only network transmission time.
@@ -122,6 +123,7 @@ pub struct Config {
     ]))]
     pub slow_start: Span,
     /// Queueing model of each backend: concurrency, queue discipline and capacity.
+    #[schemars(extend("x-alias" = "server"))]
     pub station: StationConfig,
     /// Active health checks. Default: none, so balancers can send requests to backends that are
     /// down.
@@ -145,6 +147,7 @@ pub struct Class {
     /// Service time distribution of this class on a backend with speed 1. Default: the `demand` in
     /// `[load-balancing]`.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("x-alias" = "service_time"))]
     pub demand: Option<ServiceTime>,
 }
 

@@ -112,6 +112,7 @@ pub mod policy;
 mod profile;
 mod service;
 mod slots;
+mod vocabulary;
 
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::effects::Effects;
@@ -121,6 +122,7 @@ use rehearsal_sim::protocol::{
 };
 use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
+use rehearsal_sim::vocabulary::Vocabulary;
 
 pub use bugs::Bug;
 pub use config::{Checks, Class, Config, Deploy, Policy, ServiceTime};
@@ -174,6 +176,7 @@ type Fx<'a> = Effects<'a, LoadBalancing>;
 
 impl Protocol for LoadBalancing {
     const NAME: &'static str = "load-balancing";
+    const VOCABULARY: Vocabulary = vocabulary::VOCABULARY;
     const SUMMARY: &'static str = "load balancers distribute client requests across backends";
     const INVARIANTS: &'static [Invariant<Event>] = invariants::ALL;
     const METRICS: &'static [&'static str] = &[

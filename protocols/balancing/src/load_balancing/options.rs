@@ -38,6 +38,7 @@ pub(super) struct Options {
     addresses: Option<Vec<String>>,
     /// Service time of a hedged request (`client.hedge_after`). Default "same".
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("x-alias" = "hedge_service_time"))]
     pub(super) hedge_demand: Option<HedgeDemand>,
 }
 

@@ -30,6 +30,7 @@ use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::time::Span;
 use rehearsal_sim::uses::Uses;
 use rehearsal_sim::view::View;
+use rehearsal_sim::vocabulary::Vocabulary;
 use rehearsal_sim::{kinds, mutant};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -128,6 +129,7 @@ kinds!(Event { Asked, Answered });
 
 impl Protocol for Ping {
     const NAME: &'static str = "ping";
+    const VOCABULARY: Vocabulary = Vocabulary { timers: &[("Again", "Retry")], ..Vocabulary::NONE };
     const SUMMARY: &'static str = "servers echo a number, and clients retry until they receive it";
     const INVARIANTS: &'static [Invariant<Event>] = &[invariants::answers_match::INVARIANT];
     const METRICS: &'static [&'static str] = &["retries", "refusals"];

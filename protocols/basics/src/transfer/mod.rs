@@ -39,6 +39,7 @@ use rehearsal_sim::sorted::SortedSet;
 use rehearsal_sim::time::LocalTime;
 use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::{View, join};
+use rehearsal_sim::vocabulary::Vocabulary;
 use rehearsal_sim::{kinds, mutant};
 
 pub use bugs::Bug;
@@ -175,6 +176,7 @@ type Fx<'a> = Effects<'a, Transfer>;
 
 impl Protocol for Transfer {
     const NAME: &'static str = "transfer";
+    const VOCABULARY: Vocabulary = Vocabulary { timers: &[("Again", "Retry")], ..Vocabulary::NONE };
     const SUMMARY: &'static str = "file transfer with a sliding window and selective repeat";
     const INVARIANTS: &'static [Invariant<Event>] =
         &[invariants::received_once_and_whole::INVARIANT];

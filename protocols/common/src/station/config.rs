@@ -11,6 +11,7 @@ pub struct StationConfig {
     /// Number of jobs that can run concurrently at full speed, such as the number of cores, threads
     /// or connections. At least 1. Default 1.
     #[schemars(range(min = 1))]
+    #[schemars(extend("x-alias" = "concurrency"))]
     pub servers: u32,
     /// Queue discipline. Default "fcfs".
     pub discipline: Discipline,
@@ -18,6 +19,7 @@ pub struct StationConfig {
     /// `servers`. Default: unlimited.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1), extend("x-range" = "at least `servers`"))]
+    #[schemars(extend("x-alias" = "capacity"))]
     pub room: Option<u32>,
 }
 

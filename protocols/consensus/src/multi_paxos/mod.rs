@@ -80,6 +80,7 @@ pub mod message;
 pub mod probes;
 #[doc(hidden)]
 pub mod server;
+mod vocabulary;
 
 use std::fmt;
 use std::sync::Arc;
@@ -92,6 +93,7 @@ use rehearsal_sim::protocol::{
 };
 use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
+use rehearsal_sim::vocabulary::Vocabulary;
 
 pub use bugs::Bug;
 pub use client::Client;
@@ -182,6 +184,7 @@ impl<M: Machine> fmt::Debug for Record<M> {
 
 impl<M: Machine> Protocol for MultiPaxos<M> {
     const NAME: &'static str = M::MULTI_PAXOS;
+    const VOCABULARY: Vocabulary = vocabulary::VOCABULARY;
     const SUMMARY: &'static str = "a replicated log with one Paxos instance per slot";
     const INVARIANTS: &'static [Invariant<Event>] = &{
         let [agreement, validity, learned, integrity, carried, promises, ballots] = PAXOS;

@@ -33,6 +33,7 @@ use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::time::Span;
 use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
+use rehearsal_sim::vocabulary::Vocabulary;
 
 pub use config::Config;
 pub use server::{Command, Server};
@@ -154,6 +155,7 @@ impl RetryingProtocol for NaiveBroadcast {
 
 impl Protocol for NaiveBroadcast {
     const NAME: &'static str = "naive-broadcast";
+    const VOCABULARY: Vocabulary = Vocabulary { timers: &[("Again", "Retry")], ..Vocabulary::NONE };
     const SUMMARY: &'static str = "majority broadcast without ordering, which is not consensus";
     const INVARIANTS: &'static [Invariant<Event>] = &[state_machine_safety::INVARIANT];
     const RANKS: &'static [&'static str] = &[disk::DAMAGED];

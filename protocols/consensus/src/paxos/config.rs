@@ -24,6 +24,7 @@ pub struct Config {
     pub backoff: SpanRange,
     /// Maximum factor by which the width of the `backoff` range grows. Both 0 and 1 disable
     /// growth. Default 16.
+    #[schemars(extend("x-alias" = "max_backoff_factor"))]
     pub widest_backoff: u32,
     /// Make acceptors reject a Prepare whose ballot equals the promised ballot: a duplicate, or one
     /// that arrives after its own Accept. The proposer then abandons a ballot that could have

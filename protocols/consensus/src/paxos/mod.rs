@@ -65,6 +65,7 @@ mod config;
 mod learner;
 mod proposer;
 mod service;
+mod vocabulary;
 
 use std::fmt;
 
@@ -77,6 +78,7 @@ use rehearsal_sim::protocol::{
 use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
+use rehearsal_sim::vocabulary::Vocabulary;
 
 pub use acceptor::Acceptor;
 pub use bugs::Bug;
@@ -315,6 +317,7 @@ impl fmt::Debug for Record {
 
 impl Protocol for Paxos {
     const NAME: &'static str = "paxos";
+    const VOCABULARY: Vocabulary = vocabulary::VOCABULARY;
     const SUMMARY: &'static str = "proposers and acceptors agree on one value for each key";
     const INVARIANTS: &'static [Invariant<Event>] = &PAXOS;
     const METRICS: &'static [&'static str] =

@@ -168,6 +168,7 @@ pub mod server;
 #[doc(hidden)]
 pub mod snapshot;
 mod ticker;
+mod vocabulary;
 
 use std::fmt;
 use std::sync::Arc;
@@ -181,6 +182,7 @@ use rehearsal_sim::protocol::{
 };
 use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
+use rehearsal_sim::vocabulary::Vocabulary;
 
 pub use bugs::Bug;
 pub use client::Client;
@@ -289,6 +291,7 @@ impl<M: Machine> fmt::Debug for Record<M> {
 
 impl<M: Machine> Protocol for Raft<M> {
     const NAME: &'static str = M::RAFT;
+    const VOCABULARY: Vocabulary = vocabulary::VOCABULARY;
     const SUMMARY: &'static str = "a replicated log with an elected leader";
     const INVARIANTS: &'static [Invariant<Event>] = invariants::ALL;
     const RANKS: &'static [&'static str] =

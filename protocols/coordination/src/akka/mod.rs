@@ -169,7 +169,7 @@ impl Protocol for Akka {
 
     fn assess(config: &config::Config, run: &mut Assessment) {
         run.accepts_any_reply();
-        run.warn_metric("dead_letters", "dead letters");
+        run.warn_fault_metric("dead_letters", "dead letters");
         run.warn_metric("unsafe_hand_overs", "hand-overs that skipped an older member");
         if config.allow_unsafe_hand_overs && run.metric("unsafe_hand_overs") > 0 {
             run.checked_as("one_singleton", "one singleton outside unsafe hand-overs");

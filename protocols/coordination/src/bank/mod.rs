@@ -41,6 +41,7 @@ use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::time::Span;
 use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
+use rehearsal_sim::vocabulary::Vocabulary;
 
 #[doc(hidden)]
 pub use audit::Auditor;
@@ -232,6 +233,14 @@ pub(crate) fn branch_of(account: u64, fx: &Fx<'_>) -> NodeId {
 
 impl Protocol for Bank {
     const NAME: &'static str = "bank";
+    const VOCABULARY: Vocabulary = Vocabulary {
+        timers: &[
+            ("Again", "Retry"),
+            ("CollectAgain", "RetryCollect"),
+            ("PayAgain", "RetryCredit"),
+        ],
+        ..Vocabulary::NONE
+    };
     const SUMMARY: &'static str = "transfers between sharded bank accounts, with consistent audits";
     const INVARIANTS: &'static [Invariant<Event>] = &[invariants::money_is_conserved::INVARIANT];
     const METRICS: &'static [&'static str] = &["audit_rounds", "paid_again", "transfers"];

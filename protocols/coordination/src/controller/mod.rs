@@ -26,6 +26,7 @@ use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::time::Span;
 use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
+use rehearsal_sim::vocabulary::Vocabulary;
 
 /// Interval at which the leader sends a command to every broker.
 const COMMAND_INTERVAL: Span = Span::millis(100);
@@ -114,6 +115,7 @@ impl Embeds<Raft> for Controller {
 
 impl Protocol for Controller {
     const NAME: &'static str = "controller";
+    const VOCABULARY: Vocabulary = Vocabulary { keywords: &[], ..Raft::VOCABULARY };
     const SUMMARY: &'static str =
         "a controller elected by Raft sends commands to brokers, fenced by epoch";
     const INVARIANTS: &'static [Invariant<Self::Event>] = Raft::INVARIANTS;

@@ -261,6 +261,6 @@ impl Protocol for Gossip {
             );
         }
         run.warn_metric("uninformed", "missed deliveries");
-        run.warn_metric("false_positives", "false positives");
+        run.warn_fault_metric("false_positives", "false positives");
     }
 }

@@ -38,6 +38,7 @@ use rehearsal_sim::protocol::{
 use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
+use rehearsal_sim::vocabulary::Vocabulary;
 
 pub use bugs::Bug;
 #[doc(hidden)]
@@ -163,6 +164,11 @@ pub(crate) type Fx<'a> = Effects<'a, Lock>;
 
 impl Protocol for Lock {
     const NAME: &'static str = "lock";
+    const VOCABULARY: Vocabulary = Vocabulary {
+        properties: &[("tokens_grow", "monotonic_tokens")],
+        timers: &[("Again", "Retry")],
+        ..Vocabulary::NONE
+    };
     const SUMMARY: &'static str =
         "distributed locks with leases and fencing tokens that protect a store";
     const INVARIANTS: &'static [Invariant<Event>] = &[

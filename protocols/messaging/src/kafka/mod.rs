@@ -102,6 +102,7 @@ use rehearsal_sim::protocol::{
 };
 use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
+use rehearsal_sim::vocabulary::Vocabulary;
 
 pub use apps::SendRecords;
 pub use bugs::Bug;
@@ -156,6 +157,14 @@ impl protocol::Role for Role {
 }
 
 impl Protocol for Kafka {
+    const VOCABULARY: Vocabulary = Vocabulary {
+        messages: &[
+            ("Produced", "ProduceResponse"),
+            ("Fetched", "FetchResponse"),
+            ("Joined", "JoinGroupResponse"),
+        ],
+        ..Vocabulary::NONE
+    };
     declare!(
         "kafka", "a partitioned, replicated log with consumer groups and transactions",
         Bug = Bug, Config = Config, Role = Role, Service = SendRecords, Message = Message,

@@ -35,6 +35,7 @@ use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::Span;
 use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::{View, join};
+use rehearsal_sim::vocabulary::Vocabulary;
 use rehearsal_sim::{kinds, mutant};
 
 pub use bugs::Bug;
@@ -143,6 +144,7 @@ impl RetryingProtocol for WorkQueue {
 
 impl Protocol for WorkQueue {
     const NAME: &'static str = "work-queue";
+    const VOCABULARY: Vocabulary = Vocabulary { timers: &[("Again", "Retry")], ..Vocabulary::NONE };
     const SUMMARY: &'static str = "durable work queues that deliver each element once";
     const INVARIANTS: &'static [Invariant<Event>] = &[invariants::handed_out_once::INVARIANT];
     const METRICS: &'static [&'static str] = &["elements", "handed_out"];

@@ -36,6 +36,7 @@ use rehearsal_sim::protocol::{
 use rehearsal_sim::time::Span;
 use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
+use rehearsal_sim::vocabulary::Vocabulary;
 use rehearsal_sim::{declare, kinds};
 
 use accounting::Event;
@@ -165,6 +166,14 @@ impl Pipeline {
 }
 
 impl Protocol for Pipeline {
+    const VOCABULARY: Vocabulary = Vocabulary {
+        messages: &[
+            ("Produced", "ProduceResponse"),
+            ("Fetched", "FetchResponse"),
+            ("Joined", "JoinGroupResponse"),
+        ],
+        ..Vocabulary::NONE
+    };
     declare!(
         "pipeline",
         "a data pipeline: Kafka with a Flink, Kafka Streams or Spark job",

@@ -37,6 +37,7 @@ use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::time::Span;
 use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
+use rehearsal_sim::vocabulary::Vocabulary;
 use rehearsal_sim::{kinds, mutant};
 
 pub use bugs::Bug;
@@ -179,6 +180,11 @@ pub(crate) type CounterModel = rehearsal_sim::check::model::Counter;
 
 impl Protocol for Counter {
     const NAME: &'static str = "counter";
+    const VOCABULARY: Vocabulary = Vocabulary {
+        messages: &[("Pass", "Forward"), ("Have", "Ack")],
+        timers: &[("Again", "Retry"), ("PassAgain", "RetryForward")],
+        ..Vocabulary::NONE
+    };
     const ALIASES: &'static [&'static str] = &["chain-replication"];
     const PREFERS_FIFO: bool = true;
     const SUMMARY: &'static str = "counters with chain replication";

@@ -284,7 +284,7 @@ impl Protocol for Hadoop {
         run.needs_role("datanode");
         run.accepts_any_reply();
         run.warn_metric("missing_blocks_max", "blocks that had no live replica");
-        run.warn_metric("volume_failures", "DataNode restarts with an empty or corrupt disk");
+        run.warn_fault_metric("volume_failures", "DataNode restarts with an empty or corrupt disk");
         run.warn_metric("stale_reads", "stale reads from a deposed NameNode");
         assess_evidence(run);
         for (duration, gauge) in [

@@ -35,6 +35,7 @@ use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::time::{Span, SpanRange};
 use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
+use rehearsal_sim::vocabulary::Vocabulary;
 
 pub use config::Config;
 #[doc(hidden)]
@@ -187,6 +188,12 @@ impl LeaderBased<KeyValue> for PrimaryBackup {
 
 impl Protocol for PrimaryBackup {
     const NAME: &'static str = "primary-backup";
+    const VOCABULARY: Vocabulary = Vocabulary {
+        messages: &[("Beat", "Heartbeat"), ("Copy", "Replicate"), ("Have", "Ack")],
+        timers: &[("Beat", "Heartbeat")],
+        notation: &[rehearsal_protocols_common::session::Session::NOTATION],
+        ..Vocabulary::NONE
+    };
     const SUMMARY: &'static str =
         "primary-backup replication with timeout-based failover and no fencing";
     const INVARIANTS: &'static [Invariant<Event>] = &[state_machine_safety::INVARIANT];

@@ -37,6 +37,7 @@ use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
+use rehearsal_sim::vocabulary::Vocabulary;
 use rehearsal_sim::{kinds, mutant};
 
 pub use bugs::Bug;
@@ -169,6 +170,11 @@ type Fx<'a> = Effects<'a, SharedSet>;
 
 impl Protocol for SharedSet {
     const NAME: &'static str = "shared-set";
+    const VOCABULARY: Vocabulary = Vocabulary {
+        properties: &[("stamps_grow", "monotonic_timestamps")],
+        timers: &[("Again", "Retry")],
+        ..Vocabulary::NONE
+    };
     const ALIASES: &'static [&'static str] = &["abd"];
     const SUMMARY: &'static str = "a set with leaderless quorum replication (ABD)";
     const INVARIANTS: &'static [Invariant<Event>] = &[invariants::stamps_grow::INVARIANT];

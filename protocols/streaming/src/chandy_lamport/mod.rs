@@ -81,6 +81,7 @@ use rehearsal_sim::protocol::{
 use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
+use rehearsal_sim::vocabulary::Vocabulary;
 
 pub use bugs::Bug;
 pub use config::{Channels, Config, Purse, Transport};
@@ -203,6 +204,11 @@ type Fx<'a> = Effects<'a, ChandyLamport>;
 
 impl Protocol for ChandyLamport {
     const NAME: &'static str = "chandy-lamport";
+    const VOCABULARY: Vocabulary = Vocabulary {
+        properties: &[("channels_hold_what_is_under_way", "channel_state_recorded")],
+        messages: &[("Heard", "Ack")],
+        ..Vocabulary::NONE
+    };
     const SUMMARY: &'static str = "consistent snapshots of processes that exchange money";
     const INVARIANTS: &'static [Invariant<Event>] = &[
         invariants::cut_is_consistent::INVARIANT,

@@ -162,6 +162,7 @@ pub struct Checkpointing {
     #[schemars(extend("x-requires" = {
         "interval": true, "/dataflow.execution": ["micro_batch", "batch"]
     }))]
+    #[schemars(extend("x-alias" = "synchronous_phase"))]
     pub copying: Span,
 }
 

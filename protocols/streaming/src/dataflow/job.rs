@@ -120,6 +120,7 @@ pub struct Source {
     pub keys: KeyDistribution,
     /// Maximum record value. Values are uniformly distributed from 1 to this number. Default 1.
     #[schemars(range(min = 1))]
+    #[schemars(extend("x-alias" = "value"))]
     pub worth: u32,
     /// Distribution of the delay from a record's event time until it is appended to the log.
     /// Default 0s.

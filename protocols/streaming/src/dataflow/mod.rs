@@ -140,6 +140,7 @@ pub mod stream_properties;
 pub mod task;
 mod text;
 mod view;
+mod vocabulary;
 #[doc(hidden)]
 pub mod worker;
 
@@ -157,6 +158,7 @@ use rehearsal_sim::protocol::{
 use rehearsal_sim::time::Span;
 use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
+use rehearsal_sim::vocabulary::Vocabulary;
 
 pub use bugs::Bug;
 pub use config::{Config, Execution, Mode};
@@ -411,6 +413,7 @@ const LOOKUP_RETRY: Span = Span::millis(500);
 
 impl Protocol for Dataflow {
     const NAME: &'static str = "dataflow";
+    const VOCABULARY: Vocabulary = vocabulary::VOCABULARY;
     const SUMMARY: &'static str =
         "stateful stream processing with checkpoints, modelled on Apache Flink";
     const INVARIANTS: &'static [Invariant<Event>] = &[

@@ -65,6 +65,7 @@ pub(super) struct TaskOptions {
     #[schemars(extend("x-requires" = {
         "/dataflow.checkpointing.interval": true, "/dataflow.execution": ["micro_batch", "batch"]
     }))]
+    #[schemars(extend("x-alias" = "synchronous_phase"))]
     pub(super) copying: Option<Span>,
     /// Slot sharing group. Only operators of the same group share a slot. Default: with
     /// `slot_sharing`, the group that all its inputs have, or "default".

@@ -17,7 +17,7 @@ pub fn warn_of_restart_loop(run: &mut Assessment) {
     if run.metric("restart_loop") > 0 {
         run.warn_metric("consecutive_restarts_max", "restart loop, restarts without a commit");
     } else if run.metric("consecutive_restarts_max") >= LOOP {
-        run.warn_metric("consecutive_restarts_max", "restarts in a row");
+        run.warn_fault_metric("consecutive_restarts_max", "restarts in a row");
     }
 }
 

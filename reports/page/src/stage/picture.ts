@@ -6,6 +6,7 @@ import { logs, type Panel } from "../logs";
 import { queuePanels } from "../queues";
 import { ringPanel } from "../ring";
 import { edges, log, queues, ring } from "../shapes";
+import type { Fault } from "../trace";
 import { escape, px } from "../words";
 import { STAGE, timestamps } from "./declared";
 import { events } from "./events";
@@ -14,7 +15,7 @@ import { load } from "./load";
 import { network } from "./network";
 import { places, type Places } from "./places";
 import type { Moment, StagedRun } from "./run";
-import { fit, line } from "./text";
+import { fit, line, measure } from "./text";
 
 /** A view and its rectangle, by the top left corner. */
 interface Area {
@@ -34,6 +35,8 @@ const FAULTS_HEIGHT = 24;
 const SHARES: Record<string, number> = { logs: 0.33, ring: 0.4, queues: 0.36, load: 0.48, job: 0.55, cluster: 0.5 };
 /** A run with this many operations has enough for rates and percentiles. */
 const BUSY = 200;
+
+const LEGEND_SIZE = 15;
 
 const keptForOthers = (text: string): boolean | undefined => Boolean(queues(text)?.[0]?.of) || undefined;
 
@@ -58,6 +61,20 @@ function areas(views: string[], width: number, height: number): Area[] {
   return [{ view: first, x: 0, y: 0, width: width - side - GAP, height }, ...stack(others, width - side, side, () => 1)];
 }
 
+/** Describes a fault, with the direction of its messages in words. */
+export function faultNote({ kind, label }: Pick<Fault, "kind" | "label">): string {
+  const text = label.startsWith(kind) ? label : `${kind} ${label}`;
+  return text.replace(/, ([^,]+) -> /, " on messages from $1 to ");
+}
+
+/** Explains the notations that occur in the texts of a drawing, as far as there is room. */
+export function legend(notation: [string, string][], drawing: string, room: number): string {
+  const shown = [...drawing.matchAll(/<text[^>]*>([^<]*)/g)].map(([, text]) => text.replace(/&#?\w+;/g, "")).join("\n");
+  const used = notation.filter(([mark]) => shown.includes(mark)).map(([, meaning]) => meaning);
+  while (used.length > 0 && measure(used.join(" · "), LEGEND_SIZE) > room) used.pop();
+  return used.join(" · ");
+}
+
 export class Picture {
   readonly views: string[];
   private placed: { key: string; places: Places } | undefined;
@@ -74,14 +91,18 @@ export class Picture {
     const { trace, nodes } = this.run;
     const faults = trace.facts.faults.filter(({ layer }) => layer !== "process");
     const omitted = this.run.options.nodes ? 0 : trace.facts.nodes.length - nodes.length;
-    const hasNotes = faults.length > 0 || omitted > 0;
+    const notation = width < NARROW ? [] : (trace.facts.notation ?? []);
+    const hasNotes = faults.length > 0 || omitted > 0 || notation.length > 0;
     const views = areas(this.views, width, height - (hasNotes ? FAULTS_HEIGHT : 0)).map(
       (area) => `<g class="view-${escape(area.view)}" transform="translate(${px(area.x)} ${px(area.y)})">${this.view(area, moment)}</g>`,
     );
     const active = faults.filter(({ from, to }) => from <= moment.now && moment.now < (to ?? Infinity));
-    const notes = [...new Set(active.map(({ kind, label }) => (label.startsWith(kind) ? label : `${kind} ${label}`))), ...(omitted > 0 ? [`${omitted} more nodes are not shown`] : [])];
+    const notes = [...new Set(active.map(faultNote)), ...(omitted > 0 ? [`${omitted} more nodes are not shown`] : [])];
     const size = width < NARROW ? 13 : 17;
-    const note = notes.length > 0 ? line("warning", { x: 2, y: height - FAULTS_HEIGHT / 2 }, fit(`${active.length > 0 ? "Fault: " : ""}${notes.join("; ")}`, width - 4, size), size, "start") : "";
+    const y = height - FAULTS_HEIGHT / 2;
+    const warning = fit(`${active.length > 0 ? "Fault: " : ""}${notes.join("; ")}`, width - 4, size);
+    const key = legend(notation, views.join(""), width - measure(warning, size) - 2 * GAP);
+    const note = (warning && line("warning", { x: 2, y }, warning, size, "start")) + (key && line("notation", { x: width - 2, y }, key, LEGEND_SIZE, "end"));
     return `<svg viewBox="0 0 ${px(width)} ${px(height)}" width="${px(width)}" height="${px(height)}" role="group" aria-label="The system at this step">${views.join("")}${note}</svg>`;
   }
 

@@ -2,6 +2,7 @@
 
 use rehearsal_core::sorted::SortedSet;
 
+use crate::assessment::Assessment;
 use crate::plan::{Change, DiskFault, Expect, Fault, NetworkChange, OnMiss, Target};
 use crate::protocol::NodeId;
 use crate::random::Probability;
@@ -16,6 +17,8 @@ pub(super) struct Observations {
     hit: SortedSet<usize>,
     /// The faults that are known to have had an effect.
     effective: SortedSet<usize>,
+    /// The partitions that missed because no server was left for `others`.
+    without_others: SortedSet<usize>,
     disks: Vec<FaultyDisk>,
     /// The active clock and processor faults, each with a target that was down when the fault
     /// began.
@@ -87,6 +90,20 @@ impl<'a> dyn Engine<'a> + '_ {
     pub(super) fn observe_effect(&mut self, occurrence: usize) {
         let faults = self.faults_mut();
         faults.observed.effective.insert(faults.occurrences[occurrence].fault);
+    }
+
+    /// Records that the named groups of a partition left no server for `others`.
+    pub(super) fn observe_no_others(&mut self, occurrence: usize) {
+        let faults = self.faults_mut();
+        faults.observed.without_others.insert(faults.occurrences[occurrence].fault);
+    }
+
+    /// Warns of the faults whose time or trigger never came, except generated ones.
+    pub(in crate::simulation) fn warn_of_faults_not_injected(&self, run: &mut Assessment) {
+        let (all, check) = (self.plan().faults.len(), self.plan().fault_check());
+        let written = if check.is_generated { check.scripted.min(all) } else { all };
+        let missing = (0..written).filter(|index| !self.faults().occurred.contains(index));
+        run.warn_count("faults never injected", missing.count() as u64);
     }
 
     fn observe_network(&mut self, occurrence: usize, fault: &Fault) {
@@ -184,7 +201,7 @@ impl<'a> dyn Engine<'a> + '_ {
             );
         }
         if !faults.observed.hit.contains(&index) {
-            let why = self.why_missed(fault)?;
+            let why = self.why_missed(index, fault)?;
             let is_skipped = faults.over_budget.contains(&index);
             return Some(if is_skipped { "it would have exceeded its `budget`" } else { why });
         }
@@ -213,7 +230,7 @@ impl<'a> dyn Engine<'a> + '_ {
 
     /// Explains why a fault hit no node. Returns `None` if the scenario expects that, by bounding
     /// the number of missed faults.
-    fn why_missed(&self, fault: &Fault) -> Option<&'static str> {
+    fn why_missed(&self, index: usize, fault: &Fault) -> Option<&'static str> {
         let is_bounded = |metric: &str| {
             let mut all = self.plan().expectations.iter();
             all.any(|one| matches!(&one.expect, Expect::Metric { name, .. } if name == metric))
@@ -224,6 +241,11 @@ impl<'a> dyn Engine<'a> + '_ {
             None
         } else if is_withheld {
             Some("the damage budget withheld it; set `disk.damage = \"beyond_budget\"`")
+        } else if self.faults().observed.without_others.contains(&index) {
+            Some(
+                "no server was left for \"others\": a role such as \"follower\" selects every node \
+                 that has it; write \"any\" for one more server",
+            )
         } else if fault.targets().contains(&&Target::Leader) {
             Some("it hit no node; to wait for a leader, inject it later or with `on`")
         } else {

@@ -123,11 +123,6 @@ impl InjectedFault {
 }
 
 impl<'a> dyn Engine<'a> + '_ {
-    /// The number of planned faults whose time or trigger never came.
-    pub(in crate::simulation) fn faults_not_injected(&self) -> u64 {
-        (self.plan().faults.len() - self.faults().occurred.len()) as u64
-    }
-
     /// Begins a fault occurrence, and schedules its end and the fault's next occurrence.
     pub(in crate::simulation) fn fault_begins(&mut self, occurrence: usize) {
         let plan = self.plan();

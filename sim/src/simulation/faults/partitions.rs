@@ -51,6 +51,10 @@ impl<'a> dyn Engine<'a> + '_ {
             .map(|members| self.label(members))
             .collect();
         if labels.len() < 2 {
+            let mut sides = groups.iter().zip(&members);
+            if sides.any(|(group, nodes)| group.contains(&Target::Others) && nodes.is_empty()) {
+                self.observe_no_others(occurrence);
+            }
             return None;
         }
         let concerned = |(id, group): (u32, &Option<u32>)| group.map(|_| NodeId(id));

@@ -37,6 +37,7 @@ use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::time::LocalTime;
 use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
+use rehearsal_sim::vocabulary::Vocabulary;
 use rehearsal_sim::{kinds, mutant};
 
 pub use bugs::Bug;
@@ -279,6 +280,15 @@ impl Process {
 
 impl Protocol for Clocks {
     const NAME: &'static str = "clocks";
+    const VOCABULARY: Vocabulary = Vocabulary {
+        roles: &[("historian", "observer"), ("historians", "observers")],
+        properties: &[
+            ("vectors_tell_the_past", "strong_clock_condition"),
+            ("causes_come_first", "clock_condition"),
+        ],
+        messages: &[("Word", "Message")],
+        ..Vocabulary::NONE
+    };
     const SUMMARY: &'static str =
         "event ordering with wall clocks, Lamport clocks and vector clocks";
     const INVARIANTS: &'static [Invariant<Event>] =

@@ -34,6 +34,7 @@ use rehearsal_sim::sorted::{SortedMap, SortedSet};
 use rehearsal_sim::time::{LocalTime, Span};
 use rehearsal_sim::uses::Uses;
 use rehearsal_sim::view::View;
+use rehearsal_sim::vocabulary::Vocabulary;
 use rehearsal_sim::{kinds, mutant};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -204,6 +205,15 @@ fn reset_all_timeouts(fx: &mut Fx<'_>) {
 
 impl Protocol for Heartbeat {
     const NAME: &'static str = "heartbeat";
+    const VOCABULARY: Vocabulary = Vocabulary {
+        properties: &[
+            ("silence_is_noticed", "completeness"),
+            ("suspicion_has_a_cause", "no_early_suspicion"),
+        ],
+        messages: &[("Beat", "Heartbeat")],
+        timers: &[("Beat", "Heartbeat"), ("Silence", "Timeout")],
+        ..Vocabulary::NONE
+    };
     const SUMMARY: &'static str = "failure detection with heartbeats: fixed timeout or phi accrual";
     const INVARIANTS: &'static [Invariant<Event>] =
         &[invariants::silence_is_noticed::INVARIANT, invariants::suspicion_has_a_cause::INVARIANT];

@@ -41,6 +41,7 @@ use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::Span;
 use rehearsal_sim::uses::{Feature, Uses};
 use rehearsal_sim::view::View;
+use rehearsal_sim::vocabulary::Vocabulary;
 use rehearsal_sim::{kinds, mutant};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -284,6 +285,13 @@ impl Client {
 
 impl Protocol for Rpc {
     const NAME: &'static str = "rpc";
+    const VOCABULARY: Vocabulary = Vocabulary {
+        properties: &[("done_once", "at_most_once")],
+        timers: &[("Silence", "Timeout")],
+        bugs: &[("new-number", "retry-with-new-id")],
+        notation: &[("counters = 0", "counters = 0: no counter has been incremented yet")],
+        ..Vocabulary::NONE
+    };
     const SUMMARY: &'static str =
         "remote procedure calls with at-most-once, at-least-once or exactly-once semantics";
     const INVARIANTS: &'static [Invariant<Event>] = &[invariants::done_once::INVARIANT];

@@ -1,7 +1,12 @@
-//! Resolves protocol aliases to their canonical names.
+//! Resolves aliases to their canonical names, so that no other module sees them.
+
+mod names;
+mod schema;
 
 use rehearsal_sim::catalog::Entry;
 
+pub(crate) use self::names::resolve_names;
+pub(crate) use self::schema::widen_schema;
 use crate::library::{self, Bundled};
 use crate::overrides;
 use crate::report::Finding;
@@ -27,9 +32,10 @@ pub(crate) fn resolve(
         return Ok(());
     };
     protocol.data = Tree::string(entry.name, protocol.site.clone()).data;
-    let is_free = |alias: &&&str| catalog.iter().all(|other| other.name != **alias);
-    for alias in entry.aliases().iter().filter(is_free) {
-        let Some(mut settings) = table.remove(*alias) else { continue };
+    let is_alias =
+        |key: &&String| entry.is_named(key) && catalog.iter().all(|other| other.name != **key);
+    for alias in Vec::from_iter(table.keys().filter(is_alias).cloned()) {
+        let Some(mut settings) = table.remove(&alias) else { continue };
         if let Some(mut other) = table.remove(entry.name) {
             let is_override = |tree: &Tree| sources.0[tree.key.source].name == overrides::SOURCE;
             if is_override(&settings) {
