@@ -73,3 +73,4 @@ mod validate;
 mod variants;
 mod versions;
 mod wasi;
+mod wording;

@@ -8,11 +8,13 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::{ConfigError, Entry, downcast_config};
+use crate::bug::BugInfo;
 use crate::metrics::MetricDefinitions;
 use crate::plan::{ErasedConfig, Plan};
 use crate::protocol::{Config, ConfigDiagnostic, NodeGroups, NodePosition, Protocol};
 use crate::time::Span;
 use crate::uses::Uses;
+use crate::vocabulary::{self, Vocabulary};
 
 /// The reserved argument that makes [`Entry::configure`] return the [`Capabilities`].
 const QUERY: &str = "rehearsal:layout";
@@ -20,6 +22,7 @@ const QUERY: &str = "rehearsal:layout";
 #[derive(Clone, Copy)]
 struct Capabilities {
     aliases: &'static [&'static str],
+    vocabulary: Vocabulary,
     prefers_fifo: bool,
     metric_definitions: fn() -> MetricDefinitions,
     has_groups: bool,
@@ -39,6 +42,7 @@ pub(super) fn configure<P: Protocol>(table: &Value) -> Result<ErasedConfig, Conf
     }
     Ok(ErasedConfig(Arc::new(Capabilities {
         aliases: P::ALIASES,
+        vocabulary: P::VOCABULARY,
         prefers_fifo: P::PREFERS_FIFO,
         metric_definitions: MetricDefinitions::of::<P>,
         has_groups: P::Config::NODE_GROUPS.is_some(),
@@ -63,6 +67,17 @@ impl Entry {
         self.capabilities().map_or(&[], |capabilities| capabilities.aliases)
     }
 
+    /// See [`Protocol::VOCABULARY`].
+    pub fn vocabulary(&self) -> Vocabulary {
+        self.capabilities().map_or(Vocabulary::NONE, |capabilities| capabilities.vocabulary)
+    }
+
+    /// Whether `name` is the slug, the alias or the ID of one of this protocol's bugs.
+    pub fn names_bug(&self, name: &str, bug: &BugInfo) -> bool {
+        let names = [Some(bug.slug), bug.id, vocabulary::alias(self.vocabulary().bugs, bug.slug)];
+        names.into_iter().flatten().any(|known| vocabulary::is_same_name(known, name))
+    }
+
     /// See [`Protocol::PREFERS_FIFO`].
     pub fn prefers_fifo(&self) -> bool {
         self.capabilities().is_some_and(|capabilities| capabilities.prefers_fifo)
@@ -73,9 +88,14 @@ impl Entry {
         self.capabilities().map(|all| (all.metric_definitions)()).unwrap_or_default()
     }
 
+    /// Whether `name` is this protocol's name or an alias, spelled with `-` or `_`.
+    pub fn is_named(&self, name: &str) -> bool {
+        self.aliases().iter().chain([&self.name]).any(|own| vocabulary::is_same_name(own, name))
+    }
+
     /// The entry with this name, or else with this alias.
     pub fn find<'c>(catalog: &'c [Entry], name: &str) -> Option<&'c Entry> {
-        let by_alias = || catalog.iter().find(|entry| entry.aliases().contains(&name));
+        let by_alias = || catalog.iter().find(|entry| entry.is_named(name));
         catalog.iter().find(|entry| entry.name == name).or_else(by_alias)
     }
 
