@@ -26,6 +26,9 @@ pub(super) fn is_drawn_here(course: &ComponentSeries) -> bool {
         || EDGE_SERIES.contains(&course.name.as_str())
 }
 
+/// The most buckets that a run has.
+const MAX_BUCKETS: u64 = 100;
+
 /// An edge's counts per time bucket.
 struct Edge<'a> {
     from: &'a str,
@@ -63,10 +66,15 @@ fn edges(record: &Record) -> Vec<Edge<'_>> {
 
 /// Converts counts to rates over the whole run. The record omits trailing empty buckets, so they
 /// are restored first.
-fn rates(record: &Record, counts: &[u64]) -> Vec<Point> {
-    let mut counts = counts.to_vec();
-    counts.resize(record.series.called.len(), 0);
-    Steps::new(counts.len(), record.series.bucket_ns, record.head.virtual_ns).rates(&counts)
+fn rates(record: &Record, counts: &[u64], bucket_ns: u64) -> Vec<Point> {
+    let (mut counts, end_ns) = (counts.to_vec(), record.head.virtual_ns);
+    let buckets = end_ns.div_ceil(bucket_ns.max(1)).min(MAX_BUCKETS);
+    counts.resize(counts.len().max(usize::try_from(buckets).unwrap_or(0)), 0);
+    Steps::new(counts.len(), bucket_ns, end_ns).rates(&counts)
+}
+
+fn edge_bucket(record: &Record) -> u64 {
+    course(record, EDGE_SERIES[0]).map_or(0, |course| course.bucket_ns)
 }
 
 pub(super) fn graph(record: &Record) -> Vec<Figure> {
@@ -109,11 +117,13 @@ pub(super) fn goodput(record: &Record) -> Vec<Figure> {
     let entry = edges.iter().find(|edge| edges.iter().all(|other| other.to != edge.from));
     let Some(entry) = entry.filter(|edge| is_time_series(edge.attempts)) else { return Vec::new() };
     let series = [
-        ("offered", Pen::THIN, &record.series.called[..]),
-        ("goodput", Pen::nth(0), &record.series.ok),
-        ("attempts sent", Pen::nth(1), entry.attempts),
+        ("offered", Pen::THIN, &record.series.called[..], record.series.bucket_ns),
+        ("goodput", Pen::nth(0), &record.series.ok, record.series.bucket_ns),
+        ("attempts sent", Pen::nth(1), entry.attempts, edge_bucket(record)),
     ]
-    .map(|(name, pen, counts)| Series::new(name, pen, Style::Steps, rates(record, counts)));
+    .map(|(name, pen, counts, width)| {
+        Series::new(name, pen, Style::Steps, rates(record, counts, width))
+    });
     let y = Axis::from_zero(Quantity::new("Rate", "1/s"), &xy::y_values(&series));
     let caption = format!(
         "Goodput counts operations that succeeded before their client gave up. Attempts are the \
@@ -131,7 +141,9 @@ pub(super) fn amplification(record: &Record) -> Vec<Figure> {
     edges.retain(|edge| is_time_series(edge.calls) && edge.attempts != edge.calls);
     let mut series = Vec::new();
     for edge in edges.iter().take(MAX_SERIES) {
-        let pairs = rates(record, edge.attempts).into_iter().zip(rates(record, edge.calls));
+        let [attempts, calls] =
+            [edge.attempts, edge.calls].map(|counts| rates(record, counts, edge_bucket(record)));
+        let pairs = attempts.into_iter().zip(calls);
         let points = pairs.filter(|(_, calls)| calls.y > 0.0);
         let points = points.map(|(attempts, calls)| Point { y: attempts.y / calls.y, ..calls });
         let name = format!("{} → {}", edge.from, edge.to);
