@@ -151,7 +151,7 @@ fn a_comparison_of_jobs_opens_on_their_output() {
     let job = dir.read("job.toml").replace("600", "2400");
     dir.write(
         "job.toml",
-        &format!("{job}[[fault]]\nat = '3s'\ncrash = 'n1'\nrestart_after = '1s'\n"),
+        format!("{job}[[fault]]\nat = '3s'\ncrash = 'n1'\nrestart_after = '1s'\n"),
     );
     let compare = "compare job.toml --seeds 0..3 --set-b dataflow.checkpointing.interval=200ms";
     let out = dir.run_line(&format!("{compare} --export out")).exits(0).out;

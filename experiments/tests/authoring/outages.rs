@@ -121,7 +121,7 @@ impl Protocol for Store {
                 fx.reply(id, outcome);
             }
             Input::Timer(Timer::Timeout(id)) if !fx.config().retries => {
-                fx.reply(id, Outcome::Unknown)
+                fx.reply(id, Outcome::Unknown);
             }
             Input::Timer(Timer::Timeout(id)) => {
                 fx.send(NodeId(0), Packet::Request(id, self.calls[&id]));

@@ -20,7 +20,11 @@ pub(crate) fn names(plots: &[ExportedPlot]) -> Vec<&str> {
 
 #[track_caller]
 pub(crate) fn assert_matches_page(plots: &[ExportedPlot], page: &str) {
-    assert_eq!(BTreeSet::from_iter(names(plots)).len(), page.matches("<figure>").count());
+    assert_eq!(BTreeSet::from_iter(names(plots)).len(), plots.len());
+    // A plot can also be exported under its former name.
+    let drawings =
+        BTreeSet::from_iter(plots.iter().map(|plot| plot.svg.split("<metadata>").next()));
+    assert_eq!(drawings.len(), page.matches("<figure>").count());
     for ExportedPlot { name, svg, csv, .. } in plots {
         let tags = markup::read(&format!("<!DOCTYPE html>{svg}"));
         assert_eq!(tags[2].attributes["fill"], "#ffffff", "{name}");

@@ -26,7 +26,7 @@ fn measures_that_vary_get_a_histogram() {
     let plots = sample().plots();
     assert_matches_page(&plots, &sample().page());
     let drawn = names(&plots).join(" ").replace("-across-seeds", "");
-    assert_eq!(drawn, "p99-latency longest-outage elections-won");
+    assert_eq!(drawn, "p99-latency longest-outage longest-unavailability elections-won");
     assert_eq!(plots[0].csv, "p99 latency (ms),Interval end (ms),Seeds (count)\n1,2,9\n9,10,1\n");
     assert!(plots[0].svg.contains("median 1\u{a0}ms, maximum 9\u{a0}ms (seed 7)"));
     assert!(plots[1].csv.ends_with("\n1,10,9\n10000000,100000000,1\n"), "{}", plots[1].csv);

@@ -101,6 +101,12 @@ impl Warning {
         text.strip_suffix(AS_EXPECTED)
     }
 
+    /// Kept for compatibility. [`Warning::kind`] does not depend on the wording.
+    #[doc(hidden)]
+    pub fn is_about_missed_faults(text: &str) -> bool {
+        ["faults never injected", "faults that hit no node"].contains(&text)
+    }
+
     pub(crate) fn new(text: &str, count: Option<u64>, kind: WarningKind) -> Warning {
         Warning { text: text.to_owned(), count, kind }
     }

@@ -232,7 +232,7 @@ impl<'a> dyn Engine<'a> + '_ {
             let streak = row.has_failed().then_some((0, row.called, row.called));
             match (keys.entry(row.key).or_insert(streak), row.has_failed()) {
                 (Some((failures, first, _)), true) => {
-                    (*failures, *first) = (*failures + 1, row.called)
+                    (*failures, *first) = (*failures + 1, row.called);
                 }
                 (None, false) => {}
                 _ => break,

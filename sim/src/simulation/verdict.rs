@@ -199,38 +199,42 @@ impl<'a> dyn Engine<'a> + '_ {
         }
     }
 
-    fn store_evidence(&self, results: &mut Results, findings: &[Finding]) {
-        let progress = self.check_progress(results);
+    /// Warns about what a complete run left untested.
+    fn warn_of_gaps(&self, results: &mut Results, findings: &[Finding], progress: &Finding) {
         let operations = self.env().operation_log.counts();
         let run = &mut results.assessment;
-        if !self.is_cut_short() {
-            if operations.ok > 0 && matches!(results.progress, Progress::TooEarly(_)) {
-                run.warn(match results.stall.as_ref().is_some_and(|stall| stall.is_partial) {
-                    true => "some clients, kinds of operation or keys were not served at the end",
-                    false => "operations were not succeeding at the end",
-                });
-            }
-            if operations.ok > 1
-                && results.history.is_some()
-                && self.checker().has_only_blind_writes()
-            {
-                run.warn_as(
-                    WarningKind::Coverage,
-                    "no read succeeded, so linearizability is barely tested",
-                );
-            } else if results.is_read_back == Some(false) && results.stall.is_none() {
-                run.warn_as(WarningKind::Coverage, NOT_READ_BACK);
-            }
-            if operations.called == 0 && self.env().workload.is_some() {
-                run.warn_as(WarningKind::Coverage, "the workload issued no operation");
-            }
-            let invariants = results.invariants.iter().map(|(_, evidence)| evidence);
-            let mut all = invariants.chain(findings.iter().chain([&progress]).map(|f| &f.evidence));
-            if all.all(|evidence| evidence.count == 0) {
-                run.warn_as(WarningKind::Coverage, "nothing was checked");
-            }
-            self.warn_of_faults_not_injected(run);
+        if operations.ok > 0 && matches!(results.progress, Progress::TooEarly(_)) {
+            run.warn(match results.stall.as_ref().is_some_and(|stall| stall.is_partial) {
+                true => "some clients, kinds of operation or keys were not served at the end",
+                false => "operations were not succeeding at the end",
+            });
         }
+        if operations.ok > 1 && results.history.is_some() && self.checker().has_only_blind_writes()
+        {
+            run.warn_as(
+                WarningKind::Coverage,
+                "no read succeeded, so linearizability is barely tested",
+            );
+        } else if results.is_read_back == Some(false) && results.stall.is_none() {
+            run.warn_as(WarningKind::Coverage, NOT_READ_BACK);
+        }
+        if operations.called == 0 && self.env().workload.is_some() {
+            run.warn_as(WarningKind::Coverage, "the workload issued no operation");
+        }
+        let invariants = results.invariants.iter().map(|(_, evidence)| evidence);
+        let mut all = invariants.chain(findings.iter().chain([progress]).map(|f| &f.evidence));
+        if all.all(|evidence| evidence.count == 0) {
+            run.warn_as(WarningKind::Coverage, "nothing was checked");
+        }
+        self.warn_of_faults_not_injected(run);
+    }
+
+    fn store_evidence(&self, results: &mut Results, findings: &[Finding]) {
+        let progress = self.check_progress(results);
+        if !self.is_cut_short() {
+            self.warn_of_gaps(results, findings, &progress);
+        }
+        let run = &mut results.assessment;
         let (figures, unchecked): (Vec<_>, Vec<_>) = run
             .key_figures
             .iter()
