@@ -3,6 +3,7 @@
 
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::uses::Feature;
+use rehearsal_sim::vocabulary::alias;
 use serde_json::Value;
 
 use crate::schema::{follow, keys, schema};
@@ -164,7 +165,7 @@ fn expectations(text: &mut String, entry: &Entry, has_workload: bool) {
     for invariant in invariants {
         text.push_str(&format!(
             "#   {}: {}\n",
-            invariant.name,
+            alias(entry.vocabulary().properties, invariant.name).unwrap_or(invariant.name),
             invariant.sentence.replace('\n', " ")
         ));
     }

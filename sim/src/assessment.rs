@@ -45,10 +45,12 @@ pub struct Output {
     pub undelivered: Vec<Span>,
     /// The partitions from which more output is due.
     pub open_partitions: Vec<u32>,
-    /// The age of the oldest unread input at the end.
+    /// The age of the oldest input that still waits at the end.
     pub unread: Span,
     /// The number of records that were output, without duplicates.
     pub distinct: u64,
+    /// Whether some results are lost for good.
+    pub has_loss: bool,
     /// How long output may be held back until a commit.
     pub commit_interval: Span,
 }

@@ -211,6 +211,7 @@ pub struct Effects<'a, P: Protocol> {
     pub(crate) roles: &'a [P::Role],
     pub(crate) now: LocalTime,
     pub(crate) wall: LocalTime,
+    pub(crate) elapsed: Span,
     pub(crate) incarnation: u64,
     pub(crate) bugs: &'a BugSet,
     pub(crate) rng: &'a mut Stream,
@@ -256,6 +257,12 @@ impl<'a, P: Protocol> Effects<'a, P> {
     /// 01:46:40 UTC. The clock may be offset, drift, jump or freeze.
     pub fn wall(&self) -> LocalTime {
         self.wall
+    }
+    /// The true time since the start of the run, which no real node knows. It is only for modelling
+    /// the outside world, such as a log that grows while its reader is paused. Not a stable API.
+    #[doc(hidden)]
+    pub fn elapsed(&self) -> Span {
+        self.elapsed
     }
     /// The number of times this node has booted before. The count survives crashes.
     pub fn incarnation(&self) -> u64 {

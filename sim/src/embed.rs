@@ -152,6 +152,7 @@ impl<P: Protocol> Effects<'_, P> {
             roles: &roles,
             now: self.now,
             wall: self.wall,
+            elapsed: self.elapsed,
             incarnation: self.incarnation,
             bugs: &no_bugs,
             rng: self.inner_rng.as_deref_mut().unwrap_or(&mut *self.rng),

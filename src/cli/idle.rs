@@ -26,7 +26,11 @@ pub(super) fn sweep(summary: &Summary, has_expectations: bool) -> bool {
 /// Suggests a workload if a run without one had nothing to examine.
 pub(super) fn suggest_workload(loaded: &Loaded, head: &RunSummary) {
     let Loaded { plan, entry, .. } = loaded;
-    if plan.workload.is_some() || head.operations.called > 0 || entry.operations.is_empty() {
+    if plan.workload.is_some()
+        || head.work().is_some_and(|work| work.completed > 0)
+        || head.operations.called > 0
+        || entry.operations.is_empty()
+    {
         return;
     }
     let mut checks = plan.expectations.iter().zip(head.expectation_checks());

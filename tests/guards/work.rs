@@ -119,3 +119,50 @@ fn the_longest_checkpoint_is_the_longest_bar() {
     let longest = record.head.metrics["checkpoint_ms_max"].unsigned_abs();
     assert_eq!(longest, (aborted.at_ns - start.at_ns) / 1_000_000);
 }
+
+#[test]
+fn a_paused_clock_neither_hides_an_outage_nor_makes_it_last() {
+    let sink = run_starter(
+        "dataflow",
+        &[LIGHT, LIMITS, "fault=[{ at = '4s', for = '8s', pause = 'outlet1' }]"],
+    );
+    assert_eq!(results(&sink), [true, false, false, true].map(Some));
+    let source = run_starter(
+        "dataflow",
+        &[LIGHT, LIMITS, "fault=[{ at = '4s', for = '1800ms', pause = 'n1' }]"],
+    );
+    assert_eq!(results(&source), [Some(true); 4]);
+}
+
+#[test]
+fn a_job_that_lost_a_transaction_has_not_recovered() {
+    let sink = "dataflow.operators.out.sink=transactional";
+    let fault = "fault=[{ at = '4s', for = '4s', freeze = 'outlet1' }]";
+    for (timeout, holds) in [("3s", false), ("60s", true)] {
+        let timeout = format!("dataflow.transaction_timeout={timeout}");
+        assert_eq!(
+            results(&run_starter("dataflow", &[LIGHT, LIMITS, sink, fault, &timeout]))[0],
+            Some(holds)
+        );
+    }
+}
+
+#[test]
+fn the_throughput_of_windows_counts_from_their_first_input() {
+    let windows = "dataflow.operators.counts={ from = ['words'], window.windows.tumbling = '19s' }";
+    let work = run_starter("dataflow", &[LIGHT, windows, "fault=[]"]).work().unwrap();
+    assert!(work.completed > 0 && (work.from_ns, work.to_ns) == (0, 20_000_000_000));
+}
+
+#[test]
+#[ignore = "full tier"]
+fn progress_and_recovery_need_output() {
+    let limits = "expect=[{ progress = true }, { recovered_within = '8s' }]";
+    for (protocol, role) in [("dataflow", "workers"), ("kafka", "consumers")] {
+        assert_eq!(results(&run_starter(protocol, &[limits])), [Some(true); 2]);
+        let fault = format!("fault=[{{ at = '8s', crash = '{role}' }}]");
+        assert_eq!(results(&run_starter(protocol, &[limits, &fault])), [Some(false); 2]);
+    }
+    let slow = "fault=[{ at = '8s', slow = { nodes = 'consumers', step = '500ms' } }]";
+    assert_eq!(results(&run_starter("kafka", &[limits, slow]))[1], Some(false));
+}

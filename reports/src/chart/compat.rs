@@ -4,7 +4,8 @@ use super::table::{Cell, Table};
 use super::{Figure, Quantity};
 
 /// The labels that were neither today's label of a key figure nor derived from the metric's name.
-const LABELS: [(&str, &str); 4] = [
+const LABELS: [(&str, &str); 5] = [
+    ("lag_ms_max", "Maximum lag"),
     ("unavailable_ns", "Longest unavailability"),
     ("unknown", "Unfinished operations"),
     ("decisions", "Decisions"),

@@ -49,8 +49,12 @@ pub(super) fn sentence(differences: &[Difference], grid: &Grid<'_>) -> String {
             format!("{name} {verb} {}.", all.join(", and "))
         }
         [for_a, for_b] => format!(
-            "Neither is better overall: {} leads in {}, and {} in {}.",
-            a.label, for_a[0], b.label, for_b[0]
+            "{}{} leads in {}, and {} in {}.",
+            if caveats.is_empty() { "Neither is better overall: " } else { "" },
+            a.label,
+            for_a[0],
+            b.label,
+            for_b[0]
         ),
     };
     caveats.push(result);

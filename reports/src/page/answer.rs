@@ -81,7 +81,7 @@ fn service(record: &Record, work: &Work) -> String {
     };
     match work.latency_ns.filter(|_| done > super::FEW_OPERATIONS) {
         Some(latency) => format!(
-            "{text}, at {} per second, with a p99 latency of {}",
+            "{text}, at {} per second, and their p99 latency was {}",
             rate(work.throughput_per_s),
             span(latency.p99)
         ),

@@ -13,8 +13,9 @@ use crate::time::SimTime;
 
 /// Stage changes beyond this number are discarded.
 const MAX_STAGES: usize = 2_000;
-/// The maximum number of distinct values by which a range of samples is approximated.
-const GROUPS: u64 = 8;
+/// A range of samples is approximated by values this far apart, within the bounds of [`GROUPS`].
+const RESOLUTION_NS: u64 = 25_000_000;
+const GROUPS: (u64, u64) = (8, 256);
 /// The plotted percentiles, as pairs `(percentile, n)` where one sample in `n` exceeds the
 /// percentile.
 const PERCENTILES: [(u32, u64); 3] = [(50, 2), (95, 20), (99, 100)];
@@ -42,7 +43,8 @@ type GaugeKey = (&'static str, bool, Arc<str>);
 
 /// Approximates `count` evenly spread samples by a few values, each with its number of samples.
 pub(super) fn samples(count: u64, min: u64, max: u64) -> impl Iterator<Item = (u64, u64)> {
-    let groups = count.clamp(1, GROUPS);
+    let groups =
+        count.clamp(1, (max.saturating_sub(min) / RESOLUTION_NS).clamp(GROUPS.0, GROUPS.1));
     let step = max.saturating_sub(min) / groups;
     (0..groups).map(move |group| {
         (min + step * group + step / 2, count * (group + 1) / groups - count * group / groups)

@@ -100,7 +100,7 @@ impl<'a, P: Protocol> Direct<'a, P> {
         context: Context<'s>,
         out: &'s mut Vec<BufferedEffect<P>>,
     ) -> Effects<'s, P> {
-        let Context { me, now, wall, incarnation, may_differ, rng, inner_rng } = context;
+        let Context { me, now, wall, elapsed, incarnation, may_differ, rng, inner_rng } = context;
         let version = if may_differ { self.versions.of(me) } else { &self.versions.common };
         Effects {
             me,
@@ -109,6 +109,7 @@ impl<'a, P: Protocol> Direct<'a, P> {
             roles: &self.roles,
             now,
             wall,
+            elapsed,
             incarnation,
             bugs: &version.bugs,
             rng,

@@ -426,7 +426,7 @@ impl<'a> dyn Engine<'a> + '_ {
         Finding::new(&measured, rate <= most.to_f64(), operations(all))
     }
 
-    fn recovered(&self, most: Span) -> Finding {
+    pub(super) fn recovered(&self, most: Span) -> Finding {
         let env = self.env();
         if env.bands.is_empty() {
             return Finding::unexamined("no fault was injected", "faults");

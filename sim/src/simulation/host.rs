@@ -55,6 +55,7 @@ pub(crate) struct Context<'a> {
     pub(super) me: NodeId,
     pub(super) now: LocalTime,
     pub(super) wall: LocalTime,
+    pub(super) elapsed: Span,
     pub(super) incarnation: u64,
     /// Whether the node may override the cluster-wide settings or planted bugs.
     pub(super) may_differ: bool,

@@ -120,11 +120,14 @@ impl<P: State> Node<P> {
     /// The node's state, and the context for its next step.
     #[inline(always)]
     pub(super) fn enter(&mut self, me: NodeId, now: SimTime) -> (&mut Option<P>, Context<'_>) {
-        let (now, wall) = (self.clock(now), self.wall(now));
+        let (now, wall, elapsed) = (self.clock(now), self.wall(now), now.since(SimTime::ZERO));
         let outer = if P::MAY_EMBED { self.outer.as_deref_mut() } else { None };
         let (rng, inner_rng) = pick_streams(&mut self.rng, outer);
         let (incarnation, may_differ) = (self.incarnation, self.overrides.is_some());
-        (&mut self.state, Context { me, now, wall, incarnation, may_differ, rng, inner_rng })
+        (
+            &mut self.state,
+            Context { me, now, wall, elapsed, incarnation, may_differ, rng, inner_rng },
+        )
     }
 
     pub(crate) fn is_up(&self) -> bool {

@@ -65,6 +65,11 @@ pub(super) fn assess(config: &Config, run: &mut Assessment) {
     let mut sinks =
         graph.operators.iter().filter(|vertex| matches!(vertex.action, Action::Sink(_)));
     if is_unbounded {
+        run.warn_metric(
+            "transactions_timed_out",
+            "transactions that timed out, losing their results",
+        );
+        run.output().has_loss = run.metric("transactions_timed_out") > 0;
         run.unchecked(
             &COMPARED,
             "results are checked when the job ends, and a source is unbounded",

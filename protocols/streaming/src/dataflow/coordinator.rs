@@ -345,7 +345,7 @@ impl Coordinator {
             Timer::Repeat => self.retransmit_and_deploy(fx),
             Timer::Beat => {
                 fx.arm(Timer::Beat, fx.config().heartbeat);
-                self.polled = fx.now();
+                self.polled = LocalTime(fx.elapsed().0);
                 for worker in self.workers.request_heartbeats(self.term(), fx) {
                     self.on_heartbeat_refused(worker, fx);
                 }

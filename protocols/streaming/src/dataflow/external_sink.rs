@@ -237,7 +237,10 @@ impl ExternalSink {
         let task = graph.channels[way.channel as usize].from;
         let (name, partition) = (&graph.vertex_of(task).name, output_partition(graph, task));
         for buffer in &update.visible[..update.visible.len() - update.from_old_graph] {
-            let latencies = buffer.born.latencies(fx.now()).filter(|_| !buffer.records.is_empty());
+            let latencies = buffer
+                .born
+                .latencies(LocalTime(fx.elapsed().0))
+                .filter(|_| !buffer.records.is_empty());
             if let Some(latencies) = latencies {
                 fx.output(name, partition, buffer.records.len() as u64, latencies);
             }

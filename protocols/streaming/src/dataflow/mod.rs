@@ -466,7 +466,7 @@ impl Protocol for Dataflow {
         ("checkpoints", "checkpoints"),
         ("checkpoint_ms_max", "longest checkpoint"),
         ("failures", "failures"),
-        ("lag_ms_max", "maximum lag"),
+        ("lag_ms_max", "maximum source lag"),
         ("late_records", "late records"),
         ("results_repeated", "duplicate results"),
     ];

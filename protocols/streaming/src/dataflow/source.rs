@@ -2,8 +2,7 @@
 //!
 //! A log is external to the job: it grows from the start of the run, whether or not the job is
 //! running. Its records are computed on demand from their position, so replay returns the same
-//! records. A worker derives the log's current length from its monotonic clock, because a wall
-//! clock could be set back.
+//! records. Its length follows simulated time, whatever a worker's clocks show.
 
 use rehearsal_sim::random::scale;
 use rehearsal_sim::sort::CompactSort;
@@ -133,7 +132,7 @@ impl Task {
         if self.busy.is_some() {
             return None; // `Timer::Work` resumes reading.
         }
-        let age = |written: Span| Span(fx.now().0.saturating_sub(written.0));
+        let age = |written: Span| Span(fx.elapsed().0.saturating_sub(written.0));
         self.source.lag = self.oldest_unread(fx).map_or(Span::ZERO, age);
         let may_read = !fx.config().has_batches() || self.source.batch.is_some();
         let one_by_one = log.source.watermark_every == Span::ZERO;
@@ -149,7 +148,7 @@ impl Task {
             }
             self.send_buffers(fx);
         }
-        let (again, now) = (self.emit_watermark(log, fx), Span(fx.now().0));
+        let (again, now) = (self.emit_watermark(log, fx), fx.elapsed());
         let State::Read(partitions) = &self.state else { return None };
         let is_over = partitions.iter().all(|part| part.next >= log.partition_len(part.partition));
         if is_over && self.ended.is_empty() && self.source.batch.is_none() {
@@ -222,7 +221,7 @@ impl Task {
     fn read_some(&mut self, log: &Log, max: u64, fx: &mut Fx<'_>) -> bool {
         let name = &self.vertex(fx).name;
         let State::Read(partitions) = &mut self.state else { return false };
-        let (now, salt) = (Span(fx.now().0), self.deployment.salt);
+        let (now, salt) = (fx.elapsed(), self.deployment.salt);
         let (mut records, mut ingested) = (Vec::new(), IngestTimes::default());
         let poison = Options::of(fx).task(name).poison;
         for (at, part) in partitions.iter_mut().enumerate() {
@@ -302,7 +301,7 @@ impl Task {
             return next_idle.into_iter().chain([rest]).min();
         }
         self.source.emitted = Some((watermark, now));
-        self.set_ingest_times(IngestTimes::at(now), false);
+        self.set_ingest_times(IngestTimes::at(LocalTime(fx.elapsed().0)), false);
         self.broadcast(Mark::Watermark(watermark));
         self.report_watermark_lag(watermark, fx);
         next_idle
@@ -320,7 +319,7 @@ impl Task {
             }
             _ => u64::MAX,
         };
-        let now = Span(fx.now().0);
+        let now = fx.elapsed();
         let end = |part: &PartitionOffset| {
             let end = log.partition_len(part.partition);
             if fx.config().execution == Execution::Batch {

@@ -382,7 +382,7 @@ impl Task {
 
     /// Records in the operator's time series how far the watermark lags behind processing time.
     pub(super) fn report_watermark_lag(&self, watermark: EventTime, fx: &mut Fx<'_>) {
-        let clock = EventTime::default().plus(Span(fx.now().0));
+        let clock = EventTime::default().plus(fx.elapsed());
         let lag = clock.0.saturating_sub(watermark.0).clamp(0, 1 << 40).cast_unsigned();
         let name = &self.vertex(fx).name;
         fx.series_max(name, "behind_ns", Span::millis(lag).0);

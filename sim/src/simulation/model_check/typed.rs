@@ -23,7 +23,7 @@ use crate::simulation::environment::Environment;
 use crate::simulation::host::{Context, Host as _, Input};
 use crate::simulation::node::{OuterStreams, pick_streams};
 use crate::simulation::setup;
-use crate::time::LocalTime;
+use crate::time::{LocalTime, Span};
 
 pub(super) trait Hashable:
     Protocol<Message: Eq + Hash, Record: Eq + Hash, Event: Eq + Hash> + Clone + Eq + Hash
@@ -146,6 +146,7 @@ impl<'a, P: Hashable> Typed<'a, P> {
             me: process.id,
             now: LocalTime(0),
             wall: LocalTime(WALL_START),
+            elapsed: Span::ZERO,
             incarnation: process.incarnation,
             may_differ: true,
             rng,

@@ -8,7 +8,8 @@ use crate::plan::{Expect, Expectation};
 use crate::simulation::engine::Engine;
 use crate::simulation::expectations::{Finding, Results, format_against, rate_at_least};
 use crate::simulation::operation_log::ALL_TIME;
-use crate::time::{SimTime, Span};
+use crate::simulation::progress::{DEADLINE, UNANSWERED};
+use crate::time::Span;
 
 const NO_OUTPUT: &str = "no record was output";
 /// The number of ages by which a backlog is approximated.
@@ -61,12 +62,7 @@ impl<'a> dyn Engine<'a> + '_ {
                 span => Finding::new(&format_against(span, most), true, records(log.count(window))),
             },
             Expect::RecoveredWithin(most) => return Some(self.output_recovered(output, most)),
-            Expect::Progress if output.job.is_none() && output.backlog.is_some() => {
-                let recent =
-                    (SimTime(self.now().0.saturating_sub(output.backlog?.0 / 2)), self.now());
-                let is_stalled = longest(&output.stalls, recent) == length(recent);
-                return is_stalled.then(|| violated("the output was stalled at the end"));
-            }
+            Expect::Progress if output.job.is_none() => self.output_progress(output),
             _ => return None,
         };
         if log.batches.is_empty() && output.is_behind(log) {
@@ -95,8 +91,13 @@ impl<'a> dyn Engine<'a> + '_ {
                     return Some(violated("never: the job failed"));
                 }
                 let finding = self.output_recovered(results.output.as_ref()?, most);
-                (finding.holds == Some(false)).then_some(finding)
+                let calls = self.recovered(most);
+                let measured =
+                    format!("{} for consumers; {} for callers", finding.measured, calls.measured);
+                (!finding.holds? || calls.holds?).then_some(Finding { measured, ..finding })
             }
+            Expect::Progress => Some(self.output_progress(results.output.as_ref()?))
+                .filter(|one| one.holds == Some(false)),
             _ => None,
         }
     }
@@ -139,6 +140,19 @@ impl<'a> dyn Engine<'a> + '_ {
         (Span(span), waiting.iter().fold(latency.count, |all, one| all.saturating_add(one.1)))
     }
 
+    fn output_progress(&self, output: &MeasuredOutput) -> Finding {
+        let evidence = records(self.env().output_log.count(ALL_TIME));
+        let open =
+            output.stalls.iter().filter(|stall| stall.1 == self.now()).map(|stall| length(*stall));
+        let Some(stall) =
+            open.max().filter(|stall| output.backlog.is_some() && *stall >= UNANSWERED)
+        else {
+            return Finding::new("the output is not stalled", true, evidence);
+        };
+        let measured = format!("the output was stalled for the last {stall}");
+        if stall < DEADLINE { Finding::undecided(&measured, evidence) } else { violated(&measured) }
+    }
+
     fn output_recovered(&self, output: &MeasuredOutput, most: Span) -> Finding {
         let (env, log) = (self.env(), &self.env().output_log);
         // A task's exception is a failure without a fault.
@@ -149,6 +163,8 @@ impl<'a> dyn Engine<'a> + '_ {
         };
         if output.job == Some(JobStatus::Failed) {
             return violated("never: the job failed");
+        } else if output.has_loss {
+            return violated("never: results were lost");
         } else if output.is_behind(log) {
             let state = match output.backlog {
                 Some(age) => format!("the output was {age} behind at the end"),

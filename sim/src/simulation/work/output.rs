@@ -30,6 +30,7 @@ pub(crate) struct MeasuredOutput {
     pub(super) backlog: Option<Span>,
     /// The number of records, without duplicates.
     pub(super) distinct: u64,
+    pub(super) has_loss: bool,
     pub(super) job: Option<JobStatus>,
 }
 
@@ -75,6 +76,7 @@ impl<'a> dyn Engine<'a> + '_ {
             open_partitions,
             unread,
             distinct,
+            has_loss,
             commit_interval,
         } = run.output.take()?;
         if reader.is_some_and(|role| env.compiled.infos.iter().all(|node| node.role != role)) {
@@ -91,6 +93,8 @@ impl<'a> dyn Engine<'a> + '_ {
         if partitions.is_empty() && !open_partitions.is_empty() {
             followed.push((SimTime::ZERO, end));
         }
+        // A window's results are younger than their input, which starts with the run.
+        let first = stalls.iter().flatten().map(|stall| stall.0).min().unwrap_or(SimTime::ZERO);
         let stalls = stalls.unwrap_or(followed);
         let open = stalls.iter().filter(|stall| stall.1 == end).map(|stall| length(*stall)).max();
         let first_fault = env.bands.first().map_or(end, |band| SimTime(band.from_ns));
@@ -100,12 +104,14 @@ impl<'a> dyn Engine<'a> + '_ {
         };
         let usual = normal.max(commit_interval).0.saturating_add(IN_TRANSIT.0);
         let backlog = Some(lag.max(open.unwrap_or_default())).filter(|age| age.0 > usual);
+        if backlog.is_some() && reader.is_none() && run.job.is_none() {
+            run.warn("the output was behind its input at the end");
+        }
         let is_drained = open.is_none() && open_partitions.is_empty() && undelivered.is_empty();
         let last = log
             .batches
             .last()
             .filter(|_| run.job.map_or(is_drained, |job| job == JobStatus::Finished));
-        let first = log.batches.iter().map(Batch::created).min().unwrap_or(SimTime::ZERO);
         Some(MeasuredOutput {
             is_main: reader.is_none() || env.operation_log.counts().called == 0,
             period: (first, last.map_or(end, |last| last.at.after(Span(1)))),
@@ -113,6 +119,7 @@ impl<'a> dyn Engine<'a> + '_ {
             undelivered: undelivered.iter().map(|age| (age.0, 1)).collect(),
             normal,
             backlog,
+            has_loss,
             job: run.job,
             distinct,
         })

@@ -85,6 +85,7 @@ impl OutputLog {
         let total = waiting.iter().fold(count, |total, one| total.saturating_add(one.1));
         let at = |one_in| below(&done, count / one_in).max(below(&waiting, total / one_in));
         let [p50, p90, p99, p999, max] = [2, 10, 100, 1000, u64::MAX].map(at);
+        let max = self.within(window).iter().fold(max, |max, batch| max.max(batch.most.0));
         let mean = u64::try_from(sum / u128::from(count.max(1))).unwrap_or(u64::MAX);
         Latency { count, mean, p50, p90, p99, p999, max }
     }

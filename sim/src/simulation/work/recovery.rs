@@ -10,11 +10,12 @@ use crate::simulation::operation_log::ALL_TIME;
 use crate::time::SimTime;
 
 impl MeasuredOutput {
-    /// Whether the run ended with a failed or restarting job, or with a backlog.
+    /// Whether the run ended with a failed or restarting job, lost results or a backlog.
     pub(super) fn is_behind(&self, log: &OutputLog) -> bool {
         match self.job {
             Some(JobStatus::Finished) => false,
             Some(JobStatus::Failed) => true,
+            _ if self.has_loss => true,
             _ => self.backlog.is_some() || log.restarts.last().is_some_and(|last| last.1.is_none()),
         }
     }

@@ -126,6 +126,9 @@ fn report_delays(ledger: &Ledger, locations: &[Location], crashes: &Crashes, run
         let until = end_of_wait(entry, location, crashes);
         let is_owed = !entry.is_processed && !entry.is_compacted && entry.status != Status::Aborted;
         ages.extend(is_owed.then(|| until.unwrap_or(end).since(entry.created)));
+        if is_owed && until.is_none() {
+            run.output().unread = run.output().unread.max(end.since(entry.created));
+        }
         let waits = partitions.entry(partition).or_default();
         waits.add(entry.created, until.unwrap_or(end), entry.is_processed);
     }

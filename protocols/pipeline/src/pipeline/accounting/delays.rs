@@ -51,6 +51,9 @@ fn report_stalls(outcomes: &Outcomes<'_>, run: &mut Assessment) {
         }
         delivered += u64::from(item.consumed.is_some());
         ages.extend(item.consumed.is_none().then(|| until.since(record.sent)));
+        if until == outcomes.end && outcome != Outcome::InOpenWindow {
+            run.output().unread = run.output().unread.max(until.since(record.sent));
+        }
         failed += u64::from(outcome == Outcome::Unacknowledged);
         let output = Partitioner::Murmur2Random.partition(item.row.0, ledger.setup.partitions);
         let scopes_of_item =

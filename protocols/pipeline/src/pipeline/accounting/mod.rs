@@ -166,6 +166,7 @@ pub(super) const KEY_FIGURES: &[(&str, &str)] = &[
 
 pub(super) fn assess(config: &Config, run: &mut Assessment) {
     let count = config.input.count();
+    run.output().open_partitions.extend((count == u64::MAX).then_some(0));
     run.scheduled("`fail_at` times", config.flink.fail_at.iter().copied());
     if run.metric("jobs_failed") > 0 {
         run.job(JobStatus::Failed);
