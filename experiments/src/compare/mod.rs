@@ -59,9 +59,6 @@ pub fn run<T: Send + 'static>(
             if let Some(rate) = record.active_throughput(&plan) {
                 record.head.metrics.insert(Record::ACTIVE_THROUGHPUT.into(), rate);
             }
-            if seed == seeds.start && !is_drawn {
-                record.head.store_definitions(&loaded.entry.metric_definitions());
-            }
             extract(record)
         })
     };

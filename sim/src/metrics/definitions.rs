@@ -81,6 +81,10 @@ impl MetricDefinitions {
         all
     }
 
+    pub(crate) fn text(&self) -> String {
+        self.tables.join("\n")
+    }
+
     /// The protocol's lines, each with the name that it defines.
     pub(crate) fn own_lines(&self) -> impl Iterator<Item = (&str, &str)> {
         self.tables.iter().flat_map(|table| named_lines(table))

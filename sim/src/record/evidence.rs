@@ -221,11 +221,8 @@ impl EvidenceWriter<'_> {
         self.put("no_data|", metric, "", 0);
     }
 
-    /// Stores the protocol's definitions. Their numbers keep them in order.
     pub(crate) fn definitions(&mut self, definitions: &MetricDefinitions) {
-        for (index, (_, line)) in definitions.own_lines().enumerate() {
-            self.put("definition|", &format!("{index:04}"), line, 0);
-        }
+        self.put("definition|", "", &definitions.text(), 0);
     }
 
     pub(crate) fn harness(&mut self, module: &str, entry: &str) {

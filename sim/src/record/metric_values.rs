@@ -21,18 +21,12 @@ impl Work {
 /// Not a stable API.
 #[doc(hidden)]
 impl RunSummary {
-    /// The definitions that the run stores. A run without plots has only the labels of its key
-    /// figures.
+    /// The definitions that the run stores.
     pub fn definitions(&self) -> MetricDefinitions {
         let mut all = MetricDefinitions::default();
         self.stored("definition|").for_each(|(_, line, _)| all.add(line.to_owned()));
         self.stored("figure|").for_each(|(name, label, _)| all.set_label(name, label));
         all
-    }
-
-    /// Stores the definitions of this run's metrics.
-    pub fn store_definitions(&mut self, definitions: &MetricDefinitions) {
-        super::EvidenceWriter(&mut self.metrics).definitions(definitions);
     }
 
     /// The metrics that have an entry in [`RunSummary::metrics`] but were not measured, in order.

@@ -8,7 +8,7 @@ use super::operation_log::ALL_TIME;
 use crate::assessment::Assessment;
 use crate::catalog::ENGINE_METRICS;
 use crate::metrics::{MetricDefinitions, UNITS, needs_sample};
-use crate::plan::{Fault, RunOptions};
+use crate::plan::Fault;
 use crate::record::{EvidenceWriter, Health, Metrics};
 use crate::skew::Skew;
 use crate::uses::Feature;
@@ -80,19 +80,18 @@ impl<'a> dyn Engine<'a> + '_ {
         metrics.extend(node_metrics.into_iter().map(|(name, value)| (Cow::Owned(name), value)));
     }
 
-    /// Marks the metrics that have no data. A run with plots also stores the definitions.
-    pub(super) fn describe_metrics(&self, run: &mut Assessment, options: &RunOptions) {
+    /// Marks the metrics that have no data, and stores the definitions.
+    pub(super) fn describe_metrics(&self, run: &mut Assessment) {
         let mut missing = self.unsampled(run);
         let unchecked = run.unchecked.iter().map(|(name, _)| *name);
         missing.extend(unchecked.filter(|name| run.metrics.contains_key(*name)));
         let mut writer = EvidenceWriter(&mut run.metrics);
         missing.iter().for_each(|name| writer.no_data(name));
-        if options.is_drawn {
-            let mut definitions = MetricDefinitions::default();
-            definitions.add_probes(self.env().metadata.probes);
-            (run.define_metrics)(&mut definitions);
-            writer.definitions(&definitions);
-        }
+
+        let mut definitions = MetricDefinitions::default();
+        definitions.add_probes(self.env().metadata.probes);
+        (run.define_metrics)(&mut definitions);
+        writer.definitions(&definitions);
     }
 
     /// The protocol's gauges and durations that are zero for lack of a sample.

@@ -36,7 +36,7 @@ impl<'a> dyn Engine<'a> + '_ {
         self.store_work(&mut results);
         let output_period = results.output.take().filter(|one| one.is_main).map(|one| one.period);
         let untested = untested(&results);
-        self.describe_metrics(&mut results.assessment, options);
+        self.describe_metrics(&mut results.assessment);
         let Results { mut violations, progress, mut assessment, .. } = results;
         let mut measured = Vec::new();
         let mut add = |expect: &str, found: &str, holds| {
