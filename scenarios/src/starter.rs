@@ -180,9 +180,7 @@ fn expectations(text: &mut String, entry: &Entry, has_workload: bool) {
     if has_workload {
         text.push_str(
             "\n[[expect]]                # the longest interval without a successful operation\n\
-             unavailable_at_most = \"5s\"\n\
-             \n[[expect]]                # from the end of the fault until the system works as before\n\
-             recovered_within = \"10s\"\n",
+             unavailable_at_most = \"5s\"\n",
         );
     }
 }

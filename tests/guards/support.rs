@@ -16,7 +16,7 @@ pub(crate) fn starter(entry: &Entry) -> String {
     match entry.name {
         "dataflow" => include_str!("bases/dataflow.toml").to_owned(),
         "load-balancing" => include_str!("bases/load-balancing.toml").to_owned(),
-        _ => scenarios::starter(entry),
+        _ => scenarios::starter(entry).replace("crash = \"leader\"", "crash = \"n1\""),
     }
 }
 

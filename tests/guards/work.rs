@@ -166,3 +166,35 @@ fn progress_and_recovery_need_output() {
     let slow = "fault=[{ at = '8s', slow = { nodes = 'consumers', step = '500ms' } }]";
     assert_eq!(results(&run_starter("kafka", &[limits, slow]))[1], Some(false));
 }
+
+#[test]
+fn idle_time_and_the_end_of_the_run_are_no_late_recovery() {
+    let limit = "expect=[{ recovered_within = '500ms' }]";
+    let sparse = "workload={ rate = '0.1/s', arrivals = 'constant', start = '1s' }";
+    assert_eq!(results(&run_starter("ping", &[limit, sparse])), [None]);
+    for (at, holds) in [("19700ms", None), ("19s", Some(false))] {
+        let fault = format!("fault=[{{ at = '{at}', crash = 'n1' }}]");
+        assert_eq!(results(&run_starter("ping", &[limit, "workload.rate=30/s", &fault])), [holds]);
+    }
+}
+
+#[test]
+fn a_recovery_says_if_latency_stays_high() {
+    let measured = |lasts| {
+        let fault =
+            format!("fault=[{{ at = '5s', {lasts} slow = {{ nodes = 'n1', step = '30ms' }} }}]");
+        let set = ["expect=[{ recovered_within = '1s' }]", "workload.rate=10/s", &fault];
+        run_starter("ping", &set).expectations.remove(0).measured
+    };
+    assert!(measured("").contains("but p90 is still") && !measured("for = '1s',").contains("but"));
+}
+
+#[test]
+fn progress_fails_if_the_workload_stops_soon_after_its_servers() {
+    let (workload, fault) = (
+        "workload={ rate = '30/s', stop = '5800ms' }",
+        "fault=[{ at = '5s', crash = 'backends' }]",
+    );
+    let head = run_starter("load-balancing", &[workload, fault, "expect=[{ progress = true }]"]);
+    assert_eq!(results(&head), [Some(false)]);
+}

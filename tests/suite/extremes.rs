@@ -77,6 +77,7 @@ impl Schema {
             Some("object") => {
                 let table = if value.is_object() { value } else { &example };
                 let mut keys: Vec<_> = entries(&schema["properties"]).collect();
+                keys.retain(|(_, schema)| schema.get("x-alias-of").is_none());
                 if keys.is_empty() {
                     let pattern = entries(&schema["patternProperties"]).next();
                     let each = pattern.map_or(&schema["additionalProperties"], |(_, each)| each);
@@ -103,7 +104,7 @@ impl Schema {
     fn randomise(&self, scenario: &mut Value, protocol: &str, rng: &mut ChaCha8Rng) {
         for (key, schema) in entries(&self.0["properties"][protocol]["properties"]) {
             // This key also has a former name, and setting both is an error.
-            if schema.get("x-former-name").is_some() {
+            if schema.get("x-former-name").or(schema.get("x-alias-of")).is_some() {
                 continue;
             }
             let (_, schema) = self.resolve(schema);

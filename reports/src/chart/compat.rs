@@ -4,7 +4,8 @@ use super::table::{Cell, Table};
 use super::{Figure, Quantity};
 
 /// The labels that were neither today's label of a key figure nor derived from the metric's name.
-const LABELS: [(&str, &str); 5] = [
+const LABELS: [(&str, &str); 6] = [
+    ("timeouts", "Timeouts"),
     ("lag_ms_max", "Maximum lag"),
     ("unavailable_ns", "Longest unavailability"),
     ("unknown", "Unfinished operations"),

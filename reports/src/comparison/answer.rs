@@ -36,7 +36,13 @@ pub(super) fn sentence(differences: &[Difference], grid: &Grid<'_>) -> String {
         let lacking = keys.iter().find(lacks).map(|key| grid.definitions.get(key).label);
         caveats.extend(lacking.map(|label| format!("{name} has no data for {label}.")));
     }
-    let result = match advantages(&main, grid) {
+    // A side that fails can look fast, because its figures omit the work that it never did.
+    let mut sides = advantages(&main, grid);
+    let failed = [a, b].map(|point| point.outcomes.verdicts[1]);
+    if failed[0] != failed[1] && sides.iter().all(|side| !side.is_empty()) {
+        sides[usize::from(failed[1] > failed[0])].clear();
+    }
+    let result = match sides {
         [for_a, for_b] if for_a.is_empty() && for_b.is_empty() => tie(&main, differences, grid),
         [for_a, for_b] if for_a.is_empty() || for_b.is_empty() => {
             let (name, all) = if for_b.is_empty() { (&a.label, for_a) } else { (&b.label, for_b) };

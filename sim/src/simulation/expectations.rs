@@ -211,6 +211,9 @@ impl<'a> dyn Engine<'a> + '_ {
         let (called, job) = (operations(counts.called), Evidence::new(1, "jobs"));
         match (&results.progress, results.assessment.job) {
             _ if self.is_cut_short() => Finding::unexamined("the run ended early", "operations"),
+            (Progress::Excused(why), _) if self.awaits_healing(results.stall.as_ref()) => {
+                Finding::undecided(why, called)
+            }
             (Progress::Excused(why) | Progress::Stuck(why), _) => Finding::new(why, false, called),
             (_, Some(status @ JobStatus::Failed)) => Finding::new(status.describe(), false, job),
             (_, Some(status @ JobStatus::Unfinished)) => {
@@ -438,6 +441,9 @@ impl<'a> dyn Engine<'a> + '_ {
         let failing_until = aftermath.last().map_or(after.0, |row| row.called);
         let successes = env.operation_log.successes((failing_until, ALL_TIME.1));
         let recovery = successes.map(|row| row.ended.since(after.0)).min();
+        if let Some(reason) = env.operation_log.why_untested(after.0, recovery, most, env.now) {
+            return Finding::undecided(&reason, evidence);
+        }
         let mut measured = match recovery {
             Some(span) => format_against(span, most),
             None if env.operation_log.successes(after).next().is_some() => "never".to_owned(),
@@ -457,6 +463,8 @@ impl<'a> dyn Engine<'a> + '_ {
         }
         if !is_over && recovery.is_some() {
             measured = format!("at least {measured}, as failures lasted until the end");
+        } else if holds {
+            measured.extend(env.operation_log.lasting_damage(first_fault, after.0.after(most)));
         }
         if !(aftermath.is_empty() || holds && is_over) {
             let failed = aftermath.iter().filter(|row| row.status != Status::Ok).count();

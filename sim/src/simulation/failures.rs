@@ -1,6 +1,6 @@
 //! Analyses failed and timed-out operations, for latency bounds, recovery times and warnings.
 
-use super::operation_log::{ALL_TIME, OperationLog, Row, Status};
+use super::operation_log::{ALL_TIME, OperationLog, Row, Status, nearest_rank};
 use super::progress::UNANSWERED;
 use crate::record::{Warning, WarningKind};
 use crate::time::{SimTime, Span};
@@ -71,6 +71,53 @@ impl OperationLog {
             }
         }
         &after[..worst.0]
+    }
+
+    /// Why a recovery that seems to take longer than `bound` from `healed` may not have: the run
+    /// ended first, or nothing was called in time.
+    pub(super) fn why_untested(
+        &self,
+        healed: SimTime,
+        recovery: Option<Span>,
+        bound: Span,
+        end: SimTime,
+    ) -> Option<String> {
+        let first =
+            self.rows.iter().find(|row| row.status == Status::Open || row.ended >= healed)?;
+        let Some(recovery) = recovery else {
+            let seen = end.since(healed);
+            return (seen < bound).then(|| format!("the run ended {seen} after the last fault"));
+        };
+        let is_prompt = first.status == Status::Ok && first.latency() <= bound;
+        (recovery > bound && is_prompt && first.ended >= healed.after(recovery)).then(|| {
+            let idle = first.called.since(healed);
+            format!("nothing was called for {idle} after the last fault; raise the workload's rate")
+        })
+    }
+
+    /// Qualifies a recovery after which operations are much slower, or fail more often, than before
+    /// `first_fault`.
+    pub(super) fn lasting_damage(
+        &self,
+        first_fault: SimTime,
+        recovered: SimTime,
+    ) -> Option<String> {
+        let summary = |(from, to)| {
+            let rows = self.rows.iter().filter(|row| from <= row.called && row.ended < to);
+            let ended: Vec<&Row> = rows.filter(|row| row.status != Status::Open).collect();
+            let mut latencies: Vec<u64> = ended.iter().map(|row| row.latency().0).collect();
+            latencies.sort_unstable();
+            let failed = ended.iter().filter(|row| row.has_failed()).count();
+            let p90 = nearest_rank(&latencies, 10).filter(|_| ended.len() as u64 >= NOTABLE)?;
+            Some((Span(p90), 100 * failed / ended.len()))
+        };
+        let (before, after) =
+            (summary((SimTime::ZERO, first_fault))?, summary((recovered, ALL_TIME.1))?);
+        if after.1 > 2 * before.1 + 1 {
+            return Some(format!(", but {}% still fail ({}% before)", after.1, before.1));
+        }
+        (after.0.0 / 3 > before.0.0)
+            .then(|| format!(", but p90 is still {} ({} before)", after.0, before.0))
     }
 
     /// Whether the operations after a [period of raised failure rate](OperationLog::aftermath) show

@@ -111,6 +111,14 @@ impl<'a> dyn Engine<'a> + '_ {
         kinds().all(|other| other != kind) && kinds().min() != kinds().max()
     }
 
+    /// Whether only some operations fail, under a fault that never ended. They may depend on its
+    /// target, so they can be judged only once it has healed.
+    pub(super) fn awaits_healing(&self, stall: Option<&Stall>) -> bool {
+        stall.is_some_and(|stall| stall.is_partial)
+            && self.starved().is_none()
+            && self.env().bands.iter().any(|band| band.to_ns.is_none())
+    }
+
     /// Names a server that is down. Even with a quorum, some keys or clients may depend on it.
     fn node_down(&self) -> Option<String> {
         let clients = &self.env().compiled.clients;
@@ -162,7 +170,8 @@ impl<'a> dyn Engine<'a> + '_ {
         // timeout. One final burst of timeouts does not show that the service has stopped.
         let until = if any_success.is_some() { last.called } else { last.ended };
         let since = first.called;
-        if failed.len() < FAILURES || until.since(since) < UNANSWERED {
+        let is_hopeless = || env.now.since(since) >= DEADLINE && self.missing_quorum(&[]).is_some();
+        if failed.len() < FAILURES || (until.since(since) < UNANSWERED && !is_hopeless()) {
             return None;
         }
         let count = failed.len();

@@ -216,7 +216,7 @@ impl Protocol for LoadBalancing {
     const KEY_FIGURES: &'static [(&'static str, &'static str)] = &[
         ("served", "requests served"),
         ("retries", "retries"),
-        ("timeouts", "timeouts"),
+        ("timeouts", "balancer timeouts"),
         ("client_timeouts", "client timeouts"),
         ("backend_requests_max", "most requests at a backend"),
     ];
