@@ -206,7 +206,9 @@ impl<A: App> Protocol for Process<A> {
             session.warn(&format!("the program restarts in a loop on {name}: {}", server.reason));
         }
         lock(&session.warnings).iter().for_each(|text| run.warn_as(WarningKind::Program, text));
-        lock(&session.tally).failing_clients().for_each(|text| run.warn_as(WarningKind::Coverage, &text));
+        lock(&session.tally)
+            .failing_clients()
+            .for_each(|text| run.warn_as(WarningKind::Coverage, &text));
         // Without a workload, the clients' functions are the run's job.
         let clients = lock(&session.clients);
         if !programs::has_workload::<A>() && !clients.is_empty() {
