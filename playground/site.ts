@@ -26,7 +26,9 @@ const site = join(target, "site");
 /** `number` selects one of the playground's modules. Without it, that module lists the scenarios. */
 function buildModule(crate: string, number?: number): Buffer {
   const build = `rustc --locked --profile playground --target ${WASM} --package ${crate} --bin ${crate}`;
-  execFileSync("cargo", [...build.split(" "), "--target-dir", target, "--", `-Clink-arg=-zstack-size=${STACK_BYTES}`], {
+  // By default, the linker pads every index and address to five bytes.
+  const link = [`-Clink-arg=-zstack-size=${STACK_BYTES}`, "-Clink-arg=--compress-relocations"];
+  execFileSync("cargo", [...build.split(" "), "--target-dir", target, "--", ...link], {
     env: { ...process.env, PLAYGROUND_MODULE: number?.toString() },
     stdio: "inherit",
   });
@@ -58,7 +60,7 @@ const engine = await instantiate(await WebAssembly.compile(buildModule(PLAYGROUN
 engine(null, (reply) => {
   if (reply.type !== "library") throw new Error(`cannot list the scenarios: ${JSON.stringify(reply)}`);
   writeFileSync(join(site, "library.json.gz"), gzipSync(JSON.stringify(reply.scenarios)));
-  for (let number = 0; number < reply.modules; number++) writeFileSync(join(site, `engine-${number}.wasm.gz`), gzipSync(buildModule(PLAYGROUND, number)));
+  for (let number = 0; number < reply.modules; number++) writeFileSync(join(site, `engine-${number}.wasm.gz`), gzipSync(buildModule(PLAYGROUND, number), { level: 9 }));
 });
 
 const entryPoints = ["src/main.ts", "src/worker.ts", "src/style.css"];
