@@ -30,7 +30,7 @@ fn measures_that_vary_get_a_histogram() {
     assert_eq!(plots[0].csv, "p99 latency (ms),Interval end (ms),Seeds (count)\n1,2,9\n9,10,1\n");
     assert!(plots[0].svg.contains("median 1\u{a0}ms, maximum 9\u{a0}ms (seed 7)"));
     assert!(plots[1].csv.ends_with("\n1,10,9\n10000000,100000000,1\n"), "{}", plots[1].csv);
-    assert!(plots[2].csv.ends_with("\n0.5,1.5,8\n2.5,3.5,2\n"), "{}", plots[2].csv);
+    assert!(plots[3].csv.ends_with("\n0.5,1.5,8\n2.5,3.5,2\n"), "{}", plots[3].csv);
 }
 
 #[test]

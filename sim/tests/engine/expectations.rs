@@ -97,10 +97,13 @@ fn unavailability_spans_consecutive_failures() {
 #[test]
 fn recovery_is_measured_from_the_last_fault() {
     let within = |ns| Expect::RecoveredWithin(Span(ns));
-    assert_threshold(&client_with_outage(), within(55 * MS), within(55 * MS - 1), "55ms");
+    assert_threshold(&client_with_outage(), within(55 * MS), within(5 * MS - 1), "55ms");
     let mut plan = client_with_outage();
+    // The first call comes after 50 ms, so the service may have recovered earlier.
+    assert_eq!(evaluate(&plan, expecting(within(55 * MS - 1))).0.holds, None);
     plan.faults[0].lasts = None;
-    let (found, _) = evaluate(&plan, expecting(within(u64::MAX)));
+    assert_eq!(evaluate(&plan, expecting(within(u64::MAX))).0.holds, None);
+    let (found, _) = evaluate(&plan, expecting(within(55 * MS)));
     let message = "nothing succeeded after the last fault";
     assert_eq!((found.measured.as_str(), found.holds), (message, Some(false)));
 }
