@@ -534,7 +534,7 @@ proptest! {
         }
         check_trace(&plan, &traced)?;
         let quiet = (BUSY.run)(&plan, seed, &RunOptions::QUIET);
-        let without = Record { trace: Trace::default(), ..traced };
+        let without = Record { trace: Trace::default(), by_node: Vec::new(), ..traced };
         prop_assert_eq!(&without, &quiet, "the trace changes nothing");
         let mut again = plan.clone();
         again.laws = Default::default();
