@@ -41,10 +41,16 @@ fn reordering() {
 /// making progress.
 #[test]
 fn omnipaxos_stalls_if_messages_are_reordered() {
-    let text = include_str!("../scenarios/reordering.toml").replace("raft-rs", "omnipaxos");
+    let overrides = ["protocol=omnipaxos".to_owned()];
+    let request = Request { set: &overrides, ..Request::of("scenarios/reordering.toml") };
+    let loaded = load(&request, OWN).expect("a scenario");
     for seed in [0, 1, 3] {
-        let failure = rehearsal::try_check(&text, [seed], OWN).expect_err("progress must stop");
-        assert!(failure.contains("violated: progress"), "{failure}");
+        let head = (loaded.entry.run)(&loaded.plan, seed, &RunOptions::QUIET).head;
+        assert!(
+            head.violations.iter().any(|one| one.property == "progress"),
+            "{}",
+            head.headline()
+        );
     }
 }
 
