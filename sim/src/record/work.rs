@@ -168,7 +168,7 @@ impl RunSummary {
 impl ComponentSeries {
     const GAPS: &str = ":gaps";
 
-    /// The output in each bucket, from which [`Record::work_series`] is read.
+    /// The output in each bucket, from which [`Record::output_series`] is read.
     pub(crate) fn of_output(bucket_ns: u64, buckets: &[Latency]) -> ComponentSeries {
         let lane = |name: &str, of: fn(&Latency) -> u64| {
             (name.to_owned(), buckets.iter().map(of).collect())
@@ -201,11 +201,6 @@ impl Record {
     pub fn notable_outage(&self, work: &Work) -> Option<u64> {
         let is_single = work.unit == WorkUnit::Operations && self.head.operations.called == 1;
         work.outage_ns.filter(|ns| !is_single && (!self.faults.is_empty() || *ns >= 1_000_000_000))
-    }
-
-    /// The run's [work](RunSummary::work) over time.
-    pub fn work_series(&self) -> Cow<'_, Series> {
-        self.output_series().map_or(Cow::Borrowed(&self.series), Cow::Owned)
     }
 
     /// A job's output over time, in a run with plots. `called` and `failed` are empty.
