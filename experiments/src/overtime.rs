@@ -14,7 +14,7 @@ const EXTENSIONS: [Span; 2] = [Span::secs(10), Span::secs(70)];
 pub(crate) enum Overtime {
     /// It ends. This is the original plan, in which the stall no longer counts.
     Recovers(Box<Plan>),
-    /// It persists in this longer run.
+    /// It persists. This is the shortest of the longer runs that violates `progress`, or else the last.
     #[cfg_attr(not(feature = "prop"), allow(dead_code, reason = "only generated tests read it"))]
     Persists(Box<RunSummary>),
 }
@@ -51,10 +51,25 @@ pub(crate) fn continue_stalled(entry: &Entry, plan: &Plan, head: &RunSummary) ->
     if let (Some(workload), None) = (&mut longer.workload, head.longest_pending()) {
         workload.stop = None;
     }
-    let mut last = None;
+    let run = |plan: &Plan| (entry.run)(plan, head.seed, &RunOptions::QUIET).head;
+    let mut kept: Option<RunSummary> = None;
     for extension in EXTENSIONS {
         longer.duration = Span(end.after(extension).0);
-        let later = (entry.run)(&longer, head.seed, &RunOptions::QUIET).head;
+        // Retries of ever more operations cost quadratic time. A stall that outlasts the retries
+        // of the first ones alone needs no further load.
+        if kept.as_ref().is_some_and(|later| is_retry_storm(head, later)) {
+            let mut unloaded = longer.clone();
+            if let Some(workload) = unloaded.workload.as_mut() {
+                workload.stop = Some(workload.stop.map_or(end, |stop| stop.min(end)));
+            }
+            let later = run(&unloaded);
+            if later.operations.ok == head.operations.ok
+                && later.longest_pending() > Some(extension)
+            {
+                break;
+            }
+        }
+        let later = run(&longer);
         if later.virtual_ns < longer.duration.0 && !later.violations.is_empty() {
             break;
         }
@@ -63,7 +78,16 @@ pub(crate) fn continue_stalled(entry: &Entry, plan: &Plan, head: &RunSummary) ->
             plan.settings_mut().recovers_later = true;
             return Some(Overtime::Recovers(plan.into()));
         }
-        last = Some(Overtime::Persists(later.into()));
+        kept = kept.filter(violates_progress).or(Some(later));
     }
-    last
+    kept.map(|later| Overtime::Persists(later.into()))
+}
+
+/// Whether clients never give up in the continuation `later`, and double the rate of events.
+fn is_retry_storm(head: &RunSummary, later: &RunSummary) -> bool {
+    let extension = later.virtual_ns - head.virtual_ns;
+    let added = u128::from(later.events.saturating_sub(head.events));
+    violates_progress(later)
+        && later.longest_pending() > Some(Span(extension))
+        && added * u128::from(head.virtual_ns) > 2 * u128::from(head.events) * u128::from(extension)
 }

@@ -218,7 +218,7 @@ fn keys_that_never_work_are_inconclusive() {
 
 #[test]
 fn a_test_continues_a_stalled_run_up_to_its_bound() {
-    for part in ["", ", odd_keys = true"] {
+    for part in ["", ", odd_keys = true", ", retries = true"] {
         let text =
             |seconds| scenario(&format!("seconds = {seconds}{part}"), "").replace("30/s", "10/s");
         assert_eq!(run(&text(75), 1).verdict, RunVerdict::Fail);

@@ -41,17 +41,15 @@ fn reordering() {
 /// making progress.
 #[test]
 fn omnipaxos_stalls_if_messages_are_reordered() {
-    let overrides = ["protocol=omnipaxos".to_owned()];
-    let request = Request { set: &overrides, ..Request::of("scenarios/reordering.toml") };
-    let loaded = load(&request, OWN).expect("a scenario");
-    for seed in [0, 1, 3] {
+    let text = include_str!("../scenarios/reordering.toml").replace("raft-rs", "omnipaxos");
+    let loaded = rehearsal::scenarios::load_text(text.as_bytes(), &Request::of("reordering"), OWN)
+        .expect("a scenario");
+    for seed in [1, 3] {
         let head = (loaded.entry.run)(&loaded.plan, seed, &RunOptions::QUIET).head;
-        assert!(
-            head.violations.iter().any(|one| one.property == "progress"),
-            "{}",
-            head.headline()
-        );
+        assert_eq!(head.violations[0].property, "progress");
     }
+    let failure = rehearsal::try_check(&text, [0], OWN).expect_err("the stall must last");
+    assert!(failure.contains("violated: progress"), "{failure}");
 }
 
 /// An `AcceptSync` starts below the receiver's decided index, which fails a debug assertion in the
