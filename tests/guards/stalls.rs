@@ -71,3 +71,73 @@ fn a_test_outlasts_bad_luck_with_a_bare_majority() {
     assert_eq!(head.violations[0].property, "progress");
     assert_eq!(rehearsal::try_check(text, [head.seed], CATALOG), Ok(()));
 }
+
+/// Two backends that serve 20 requests per second each, and receive 30 together.
+const POOL: &str = "protocol = 'load-balancing'\nduration = '22s'\ncluster.backends = 2\n\
+    workload = { rate = '30/s', arrivals = 'constant' }\n\
+    load-balancing = { policy = 'round_robin', service_time = '50ms', client.timeout = '30s' }";
+
+/// Whether each expectation holds on `POOL`, and what the first measured.
+fn pool(set: &[&str]) -> (Vec<Option<bool>>, String) {
+    let mut found = of_text(POOL, set).expectations;
+    (found.iter().map(|one| one.holds).collect(), found.remove(0).measured)
+}
+
+#[test]
+fn recovery_includes_draining_a_backlog() {
+    // A wait of 3 s shrinks by a quarter of a second each second, so it takes 8 s to reach 1 s.
+    let fault = "fault=[{ at = '3s', for = '4s', freeze = 'backends' }]";
+    let bounds = "expect=[{ recovered_within = '7500ms' }, { recovered_within = '9s' }]";
+    let (holds, measured) = pool(&[fault, bounds]);
+    assert_eq!(holds, [Some(false), Some(true)], "{measured}");
+    assert!(measured.ends_with("waited over 1s"), "{measured}");
+    let (holds, measured) = pool(&[fault, bounds, "duration=13s"]);
+    assert_eq!(holds, [None, None], "{measured}");
+    assert_eq!(pool(&[fault, bounds, "workload.stop=8s"]).0, [Some(true); 2]);
+}
+
+#[test]
+fn the_recovery_time_does_not_depend_on_its_bound() {
+    let fault = "fault=[{ at = '3s', for = '1s', freeze = 'backends' }]";
+    let bounds = "expect=[{ recovered_within = '200ms' }, { recovered_within = '9s' }]";
+    let found = of_text(POOL, &[fault, bounds]).expectations;
+    assert_eq!([found[0].holds, found[1].holds], [Some(false), Some(true)]);
+    assert_eq!(found[0].measured, found[1].measured);
+}
+
+#[test]
+fn a_small_share_of_lasting_failures_is_no_recovery() {
+    let set = |fault| {
+        let client = "load-balancing.client={ timeout = '1s', retries = 0 }";
+        let bound = "expect=[{ recovered_within = '2s' }]";
+        pool(&["cluster.backends=12", "workload.rate=60/s", client, bound, fault]).0
+    };
+    assert_eq!(set("fault=[{ at = '10s', crash = 'n1' }]"), [Some(false)]);
+    assert_eq!(set("fault=[{ at = '10s', crash = 'n1', restart_after = '3s' }]"), [Some(true)]);
+}
+
+#[test]
+fn a_slow_service_recovers_to_its_own_latency() {
+    let slow = ["network.latency=600ms", "expect=[{ recovered_within = '4s' }]"];
+    for at in ["1s", "8s"] {
+        let fault = format!("fault=[{{ at = '{at}', for = '200ms', freeze = 'backends' }}]");
+        let (holds, measured) = pool(&[slow[0], slow[1], &fault]);
+        assert_eq!(holds, [Some(true)], "{measured}");
+    }
+}
+
+#[test]
+fn an_outage_that_outlasts_the_workload_is_undecided() {
+    let head = |stop, lasts| {
+        let fault = format!("fault=[{{ at = '5s', crash = 'n1' {lasts} }}]");
+        let client = "load-balancing.client={ timeout = '1s', retries = 0 }";
+        let bound = "expect=[{ unavailable_at_most = '3s' }]";
+        of_text(POOL, &["cluster.backends=1", "workload.rate=10/s", client, bound, stop, &fault])
+    };
+    assert_eq!(head("workload.stop=6s", "").verdict, RunVerdict::Inconclusive);
+    assert_eq!(head("workload.stop=9s", "").verdict, RunVerdict::Fail);
+    assert_eq!(head("workload.stop=9s", ", restart_after = '1s'").verdict, RunVerdict::Pass);
+    let idle = head("workload.stop=4s", "");
+    assert_eq!(idle.expectations[0].measured, "nothing was called after the fault at 5s");
+    assert!(idle.headline().contains("a fault began after the last operation"));
+}

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::engine::Engine;
 use super::metrics::NO_LEADER;
 use super::operation_log::{ALL_TIME, Status, nearest_rank_index};
-use super::progress::{Progress, Stall, UNANSWERED};
+use super::progress::{FAILURES, Progress, Stall, UNANSWERED};
 use super::verdict::LINEARIZABLE;
 use super::work::MeasuredOutput;
 use crate::assessment::{Assessment, JobStatus};
@@ -67,7 +67,7 @@ impl Finding {
     }
 }
 
-fn operations(count: u64) -> Evidence {
+pub(super) fn operations(count: u64) -> Evidence {
     Evidence::new(count, "operations")
 }
 
@@ -104,7 +104,7 @@ impl<'a> dyn Engine<'a> + '_ {
 
     fn evaluate(&self, expectation: &Expectation, results: &Results) -> Finding {
         let window = expectation.during.unwrap_or(ALL_TIME);
-        let (operation_log, now) = (&self.env().operation_log, self.env().now);
+        let operation_log = &self.env().operation_log;
         let of_operations = match &expectation.expect {
             Expect::Linearizable => return self.property(LINEARIZABLE, results),
             Expect::Holds(name) => return self.property(name, results),
@@ -130,20 +130,7 @@ impl<'a> dyn Engine<'a> + '_ {
                 *per,
             ),
             Expect::ErrorRateAtMost(most) => self.error_rate(window, *most),
-            Expect::UnavailableAtMost(most) => {
-                let longest = operation_log.unavailable(window, now);
-                let evidence = operations(operation_log.active(window));
-                let is_vacuous = window.1.min(now).since(window.0.min(now)) <= *most
-                    && evidence.count > 0
-                    && operation_log.counts().ok > 0
-                    && operation_log.successes(window).next().is_none();
-                match is_vacuous {
-                    true => Finding::undecided(NO_SUCCESS_IN_WINDOW, evidence),
-                    false => {
-                        Finding::new(&format_against(longest, *most), longest <= *most, evidence)
-                    }
-                }
-            }
+            Expect::UnavailableAtMost(most) => self.unavailable_at_most(window, *most, results),
             Expect::RecoveredWithin(most) => self.recovered(*most),
         };
         match of_operations.holds {
@@ -417,66 +404,43 @@ impl<'a> dyn Engine<'a> + '_ {
         rate_at_least((ok, Span(length)), (least, per), operations(operation_log.active(window)))
     }
 
+    fn unavailable_at_most(&self, window: Window, most: Span, results: &Results) -> Finding {
+        let (log, now) = (&self.env().operation_log, self.env().now);
+        let longest = log.unavailable(window, now);
+        let (measured, evidence) = (format_against(longest, most), operations(log.active(window)));
+        let could_exceed = |start: SimTime| start.max(window.0).after(most) < window.1.min(now);
+        let since_success = log.called_since(log.last_successes().0);
+        let is_failing = since_success.iter().filter(|row| row.has_failed()).count() >= FAILURES;
+        let reason = if longest > most || evidence.count == 0 || log.counts().ok == 0 {
+            None
+        } else if !could_exceed(window.0) && log.successes(window).next().is_none() {
+            Some(NO_SUCCESS_IN_WINDOW.to_owned())
+        } else if is_failing && could_exceed(since_success[0].called) {
+            Some(format!("at least {measured}: the workload stopped during an outage"))
+        } else {
+            let unseen = self.fault_after_operations(results).filter(|at| could_exceed(*at));
+            unseen.map(|at| format!("nothing was called after the fault at {}", Span(at.0)))
+        };
+        match reason {
+            Some(reason) => Finding::undecided(&reason, evidence),
+            None => Finding::new(&measured, longest <= most, evidence),
+        }
+    }
+
     fn error_rate(&self, window: Window, most: Probability) -> Finding {
         let (operation_log, now) = (&self.env().operation_log, self.env().now);
         let (called, ok) = operation_log.called(window);
         // Exclude operations that were called too close to the end to have been answered.
         let young = operation_log.open_in(window).filter(|row| now.since(row.called) < UNANSWERED);
-        let all = called - young.count() as u64;
+        let young = young.count();
+        let all = called - young as u64;
         let errors = all - ok;
         let rate = errors as f64 / all.max(1) as f64;
-        let measured = format!("{rate:.5} ({errors} of {all})");
-        Finding::new(&measured, rate <= most.to_f64(), operations(all))
-    }
-
-    pub(super) fn recovered(&self, most: Span) -> Finding {
-        let env = self.env();
-        if env.bands.is_empty() {
-            return Finding::unexamined("no fault was injected", "faults");
-        }
-        let after = (env.last_fault_end, ALL_TIME.1);
-        let evidence = operations(env.operation_log.active(after));
-        let first_fault = SimTime(env.bands[0].from_ns);
-        let aftermath = env.operation_log.aftermath(first_fault, after.0, env.now);
-        let failing_until = aftermath.last().map_or(after.0, |row| row.called);
-        let successes = env.operation_log.successes((failing_until, ALL_TIME.1));
-        let recovery = successes.map(|row| row.ended.since(after.0)).min();
-        if let Some(reason) = env.operation_log.why_untested(after.0, recovery, most, env.now) {
-            return Finding::undecided(&reason, evidence);
-        }
-        let mut measured = match recovery {
-            Some(span) => format_against(span, most),
-            None if env.operation_log.successes(after).next().is_some() => "never".to_owned(),
-            None => return Finding::new("nothing succeeded after the last fault", false, evidence),
+        let measured = match operation_log.open_in(window).count() - young {
+            0 => format!("{rate:.5} ({errors} of {all})"),
+            open => format!("{rate:.5} ({errors} of {all}, counting {open} still pending)"),
         };
-        let holds = recovery.is_some_and(|span| span <= most);
-        let is_over = env.operation_log.is_over(aftermath);
-        if let Some(late) = holds.then(|| self.latest_recovery(most)).flatten() {
-            let (span, group) = (late.until.since(after.0), self.describe_group(late.group));
-            let time = format_against(span, most);
-            if late.is_ongoing && (is_over || span > most) {
-                let measured = format!("at least {time}: {group} did not succeed again");
-                return Finding { measured, holds: (span > most).then_some(false), evidence };
-            } else if span > most || (is_over && Some(span) > recovery) {
-                return Finding::new(&format!("{time}, for {group}"), span <= most, evidence);
-            }
-        }
-        if !is_over && recovery.is_some() {
-            measured = format!("at least {measured}, as failures lasted until the end");
-        } else if holds {
-            measured.extend(env.operation_log.lasting_damage(first_fault, after.0.after(most)));
-        }
-        if !(aftermath.is_empty() || holds && is_over) {
-            let failed = aftermath.iter().filter(|row| row.status != Status::Ok).count();
-            measured += &format!(
-                "; {failed} of the first {} operations after the last fault failed",
-                aftermath.len()
-            );
-        }
-        match holds && !is_over {
-            true => Finding::undecided(&measured, evidence),
-            false => Finding::new(&measured, holds, evidence),
-        }
+        Finding::new(&measured, rate <= most.to_f64(), operations(all))
     }
 }
 

@@ -1,6 +1,7 @@
 //! Decides whether a run's operations put its faults to the test.
 
 use super::engine::Engine;
+use super::expectations::Results;
 use super::operation_log::Status;
 use super::progress::UNANSWERED;
 use crate::history::History;
@@ -19,6 +20,23 @@ impl<'a> dyn Engine<'a> + '_ {
         let end = if self.has_lasting_fault() { env.now } else { env.last_fault_end };
         let mut exposed = rows.iter().take_while(|row| row.called <= end);
         !exposed.any(|row| row.status == Status::Ok && row.ended.0 >= first.from_ns)
+    }
+
+    /// The start of a scripted fault that began after all operations had ended, if it is the first
+    /// fault or never ends. A job or a consumer can observe a fault without operations.
+    pub(super) fn fault_after_operations(&self, results: &Results) -> Option<SimTime> {
+        let env = self.env();
+        if self.plan().fault_check().is_generated
+            || results.output.is_some()
+            || results.assessment.job.is_some()
+            || env.operation_log.open().next().is_some()
+        {
+            return None;
+        }
+        let last = env.operation_log.rows.iter().map(|row| row.ended).max()?;
+        let lasting = env.bands.iter().filter(|band| band.to_ns.is_none());
+        let mut starts = env.bands.first().into_iter().chain(lasting).map(|it| SimTime(it.from_ns));
+        starts.find(|at| *at > last && env.now.since(*at) >= UNANSWERED)
     }
 
     pub(super) fn has_lasting_fault(&self) -> bool {

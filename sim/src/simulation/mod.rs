@@ -71,6 +71,7 @@ mod partial_outage;
 mod processor;
 mod progress;
 mod queue;
+mod recovery;
 mod run;
 pub(crate) mod script;
 mod setup;

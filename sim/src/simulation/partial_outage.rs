@@ -259,12 +259,16 @@ impl<'a> dyn Engine<'a> + '_ {
     }
 
     /// The group that recovered last. A group is unavailable from the last fault to its first
-    /// success, for as long as its operations fail or wait longer than `bound`.
-    pub(super) fn latest_recovery(&self, bound: Span) -> Option<LateRecovery> {
+    /// success, for as long as its operations fail or wait longer than `slow`.
+    pub(super) fn latest_recovery(&self, slow: Span) -> Option<LateRecovery> {
         let env = self.env();
         let (log, healed) = (&env.operation_log, env.last_fault_end);
         let end = |row: &Row| if row.status == Status::Open { env.now } else { row.ended };
-        let is_slow = |row: &Row| end(row) > row.called.max(healed).after(bound);
+        // A short wait after a longer idle time does not show that the group was unavailable so long.
+        let is_slow = |row: &Row| {
+            let start = row.called.max(healed);
+            end(row) > start.after(slow.max(start.since(healed).min(UNANSWERED)))
+        };
         let is_bad = |row: &Row| row.has_failed() || is_slow(row);
         let rows = || log.rows.iter().filter(|row| self.has_running_client(row));
         // An operation that a fault interrupted shows nothing about its key, but blocks its client.

@@ -202,7 +202,14 @@ impl<'a> dyn Engine<'a> + '_ {
     /// Warns about what a complete run left untested.
     fn warn_of_gaps(&self, results: &mut Results, findings: &[Finding], progress: &Finding) {
         let operations = self.env().operation_log.counts();
+        let mut expectations = self.plan().expectations.iter();
+        let checks_state =
+            expectations.any(|it| matches!(it.expect, Expect::Metric { .. } | Expect::Holds(_)));
+        let is_unseen = !checks_state && self.fault_after_operations(results).is_some();
         let run = &mut results.assessment;
+        if is_unseen && self.env().workload.is_some() {
+            run.warn_as(WarningKind::Coverage, "a fault began after the last operation");
+        }
         if operations.ok > 0 && matches!(results.progress, Progress::TooEarly(_)) {
             run.warn(match results.stall.as_ref().is_some_and(|stall| stall.is_partial) {
                 true => "some clients, kinds of operation or keys were not served at the end",

@@ -81,7 +81,10 @@ fn error_rate_excludes_recent_pending_calls() {
     plan.duration = Span::secs(2);
     plan.workload = Some(every(100));
     let (found, _) = evaluate(&plan, expecting(Expect::ErrorRateAtMost(probability(0.5))));
-    assert_eq!((found.measured.as_str(), found.holds), ("1.00000 (10 of 10)", Some(false)));
+    assert_eq!(
+        (found.measured.as_str(), found.holds),
+        ("1.00000 (10 of 10, counting 10 still pending)", Some(false))
+    );
     plan.duration = Span::millis(900);
     let (found, _) = evaluate(&plan, expecting(Expect::ErrorRateAtMost(probability(0.0))));
     assert_eq!((found.measured.as_str(), found.holds), ("no operations to examine", None));
