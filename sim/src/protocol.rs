@@ -505,6 +505,10 @@ pub trait Protocol: Sized + Debug + 'static {
     /// check that could not be made.
     fn assess(_config: &Self::Config, _run: &mut Assessment) {}
 
+    /// Like [`Protocol::assess`], for the final state of each node that is up. Not a stable API.
+    #[doc(hidden)]
+    fn assess_node(&self, _run: &mut Assessment) {}
+
     /// Defines the labels, units and meanings of the metrics, for reports and `list metrics`. By
     /// default, a metric's name gives its label and unit.
     fn define_metrics(_metrics: &mut crate::metrics::MetricDefinitions) {}

@@ -46,6 +46,10 @@ impl<P: Protocol> State for P {
         Protocol::is_healthy(self)
     }
 
+    fn annotate(&self, run: &mut Assessment) {
+        self.assess_node(run);
+    }
+
     #[inline(always)]
     fn view(&self, view: &mut View) {
         Protocol::view(self, view);

@@ -381,6 +381,10 @@ impl<'a, P: State> Engine<'a> for Simulation<'a, P> {
 
     fn assess(&mut self, run: &mut Assessment) {
         self.host.checker_mut().assess(&mut self.env, run);
+        self.nodes
+            .iter()
+            .filter_map(|node| node.state.as_ref())
+            .for_each(|node| node.annotate(run));
     }
 
     fn scheduled_arrivals(&self) -> Vec<(Handle, MessageId, SimTime)> {

@@ -32,6 +32,7 @@ pub(crate) trait State: Payloads + Debug + Sized {
     fn operation_kind(operation: &Self::Operation) -> usize;
     fn status(&self) -> NodeStatus;
     fn is_healthy(&self) -> bool;
+    fn annotate(&self, run: &mut Assessment);
     fn view(&self, view: &mut View);
     fn prefetch(&self, from: NodeId, message: &Self::Message);
     fn unreachable_timer(&self, kind: usize, correlation_id: u64) -> Option<Self::Timer>;

@@ -288,12 +288,6 @@ impl Protocol for Hadoop {
         run.warn_fault_metric("volume_failures", "DataNode restarts with an empty or corrupt disk");
         run.warn_metric("stale_reads", "stale reads from a deposed NameNode");
         assess_evidence(run);
-        if run.metric("missing_blocks_max") > 0 {
-            run.explain_failures(None, "a block had no live replica");
-        }
-        if run.metric("lease_conflicts") > 0 {
-            run.explain_failures(Some("append"), "a writer could not obtain or keep a lease");
-        }
         for (duration, gauge) in [
             ("job_ns", "job_ms_max"),
             ("dead_after_ns", "dead_after_ms_max"),
@@ -332,6 +326,12 @@ impl Protocol for Hadoop {
             run.job(JobStatus::Unfinished);
             run.needs_role("master");
             run.lower_bound(&["jobs_failed"], "the job did not end");
+        }
+    }
+
+    fn assess_node(&self, run: &mut Assessment) {
+        if let Self::NameNode(namenode) = self {
+            namenode.explain_failures(run);
         }
     }
 

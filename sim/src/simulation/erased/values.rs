@@ -6,6 +6,7 @@ use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
 use std::rc::Rc;
 
+use crate::assessment::Assessment;
 use crate::effects::Payloads;
 use crate::protocol::{Kinds, Message, NodeId, NodeStatus, Protocol, StreamId, Timer};
 use crate::simulation::Digest;
@@ -34,6 +35,7 @@ pub(crate) struct Erased(pub(super) Box<dyn DynState>);
 pub(super) trait DynState: Any + Debug {
     fn status(&self) -> NodeStatus;
     fn has_recovered(&self) -> bool;
+    fn add_to(&self, run: &mut Assessment);
     fn describe(&self, view: &mut View);
     fn expect(&self, from: NodeId, message: &AnyMessage);
     fn unreachable(&self, kind: usize, correlation_id: u64) -> Option<AnyTimer>;
@@ -42,6 +44,10 @@ pub(super) trait DynState: Any + Debug {
 impl<P: Protocol> DynState for P {
     fn status(&self) -> NodeStatus {
         Protocol::standing(self)
+    }
+
+    fn add_to(&self, run: &mut Assessment) {
+        self.assess_node(run);
     }
 
     fn has_recovered(&self) -> bool {
@@ -85,6 +91,10 @@ impl State for Erased {
 
     fn is_healthy(&self) -> bool {
         self.0.has_recovered()
+    }
+
+    fn annotate(&self, run: &mut Assessment) {
+        self.0.add_to(run);
     }
 
     fn view(&self, view: &mut View) {

@@ -47,7 +47,7 @@ pub(super) struct BlockManager {
     pub(super) needs_scan: bool,
     degraded_since: Option<LocalTime>,
     /// The blocks without a live replica at the last scan.
-    missing: usize,
+    pub(super) missing: usize,
 }
 
 fn sort_by(nodes: &mut [NodeId], key: &dyn Fn(NodeId) -> u64) {

@@ -1,7 +1,9 @@
 //! A NameNode serves clients and recovers expired leases while it is active.
 
+use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::{ConnectionEvent, Input, NodeId, NodeStatus};
+use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{LocalTime, Span};
 use rehearsal_sim::view::View;
 
@@ -19,6 +21,8 @@ use crate::hadoop::{Fx, Hadoop, Message, Role, Timer};
 const LEASE_CHECK_INTERVAL: Span = Span::secs(2);
 /// The default of `dfs.namenode.safemode.recheck.interval`.
 const SAFE_MODE_CHECK_INTERVAL: Span = Span::secs(1);
+/// Fewer refusals in a row than this are ordinary contention for a file.
+const LASTING_REFUSALS: u32 = 3;
 
 /// After a restart, nothing is modified until the DataNodes have reported their blocks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,6 +43,8 @@ pub(crate) struct NameNode {
     safe_mode: SafeMode,
     /// The calls that wait for a transition to end.
     held: Vec<(NodeId, Message)>,
+    /// The calls that failed for lack of each file's lease since a writer last completed it.
+    refusals: SortedMap<u64, u32>,
 }
 
 impl NameNode {
@@ -53,9 +59,10 @@ impl NameNode {
             None
         };
         let safe_mode = if fx.incarnation() == 0 { SafeMode::Off } else { SafeMode::Loading };
-        let (namespace, held) = Default::default();
+        let (namespace, held, refusals) = Default::default();
         let blocks = BlockManager::new(layout, fx);
-        let mut namenode = NameNode { log, controller, namespace, blocks, safe_mode, held };
+        let mut namenode =
+            NameNode { log, controller, namespace, blocks, safe_mode, held, refusals };
         namenode.check_safe_mode(fx);
         namenode
     }
@@ -69,6 +76,7 @@ impl NameNode {
         if self.log.is_active() && !was_active {
             self.namespace = Namespace::load(&self.log.edits, fx);
             self.blocks.reset_repairs();
+            self.refusals = SortedMap::new();
             self.namespace_loaded(fx);
             self.repair(fx);
         }
@@ -244,10 +252,15 @@ impl NameNode {
             {
                 Some(lease) => self.write(client, file, lease.open.clone(), call, fx),
                 None if self.namespace.retry_cache.get(&stream) == Some(&true) => Response::Done,
-                None => Response::Failed,
+                None => self.refuse(file),
             },
             Request::TransitionToStandby => Response::Failed,
         }
+    }
+
+    fn refuse(&mut self, file: u64) -> Response {
+        *self.refusals.entry(file).or_default() += 1;
+        Response::Failed
     }
 
     fn locate(&self, block: Option<Block>, reader: NodeId, fx: &mut Fx<'_>) -> Response {
@@ -283,7 +296,7 @@ impl NameNode {
             }
             if self.namespace.leases.contains_key(&file) {
                 fx.count("lease_conflicts", 1);
-                return Response::Failed;
+                return self.refuse(file);
             }
         }
         let last = self.namespace.last_block(file, fx);
@@ -349,6 +362,7 @@ impl NameNode {
             }
             (WriteCall::Complete(_), None) => {
                 self.edit(Edit::Release(file), fx);
+                self.refusals.remove(&file);
                 Response::Done
             }
             _ => Response::Failed,
@@ -400,6 +414,20 @@ impl NameNode {
         }
         edits.into_iter().for_each(|edit| self.edit(edit, fx));
         self.log.flush(fx);
+    }
+
+    /// Reports the causes of failed operations that still hold. A leaked lease expires once the
+    /// workload stops, so a file counts as blocked until an append to it succeeds.
+    pub(crate) fn explain_failures(&self, run: &mut Assessment) {
+        if !self.log.is_active() {
+            return;
+        }
+        if self.blocks.missing > 0 {
+            run.explain_failures(None, "a block had no live replica");
+        }
+        if self.refusals.values().any(|count| *count >= LASTING_REFUSALS) {
+            run.explain_failures(Some("append"), "a writer could not obtain or keep a lease");
+        }
     }
 
     pub(crate) fn status(&self) -> NodeStatus {
