@@ -7,7 +7,7 @@ use rehearsal_protocols_messaging::kafka::{
     TopicConfig, TopicId, TopicPartition,
 };
 use rehearsal_protocols_streaming::dataflow::graph::Action;
-use rehearsal_protocols_streaming::windowing::{Profile, Rules, Windows};
+use rehearsal_protocols_streaming::windowing::{EventTime, Profile, Rules, Windows};
 use rehearsal_sim::distribution::{KeySampler, Sampler};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -186,5 +186,12 @@ impl Config {
             volatile_blocks: coordinator.filter(|_| has_receiver && !self.spark.write_ahead_log),
             job_nodes: job_nodes.filter(|_| self.engine != Engine::Flink).collect(),
         }
+    }
+
+    /// The watermark after a record with this event time, or the maximum if results do not wait for
+    /// their window to close.
+    pub(super) fn watermark(&self, time: EventTime) -> EventTime {
+        let emits_updates = self.engine == Engine::KafkaStreams && !self.streams.suppress;
+        if emits_updates { EventTime::MAX } else { time.minus(self.job.max_delay) }
     }
 }

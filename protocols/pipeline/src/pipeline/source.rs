@@ -72,6 +72,7 @@ impl Application for Source {
             id,
             partition: key.map(|key| producer.partitioner.partition(key, partitions)),
             rows: items.iter().map(|item| config.job.row(&item.record)).collect(),
+            watermark: config.watermark(EventTime(record.timestamp)),
         });
         if !with_kafka(fx, |fx| self.producer.send(config.topic("input"), None, record, fx)) {
             fx.emit(Event::InputFailed(Items::from_iter([id])));

@@ -11,7 +11,7 @@ use super::outcomes::{Outcome, Outcomes};
 use crate::pipeline::config::{INPUT, OUTPUT, REPARTITION};
 
 /// What can stall: the whole pipeline, or one partition of its input or output.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Scope {
     All,
     Input(u16),
@@ -40,10 +40,12 @@ pub(super) fn report(outcomes: &Outcomes<'_>, run: &mut Assessment) {
     }
 }
 
+/// `output_stall_ns` counts a record's whole wait. An outage counts only the part after its result
+/// was due, which excludes the time in an open window.
 fn report_stalls(outcomes: &Outcomes<'_>, run: &mut Assessment) {
     let ledger = outcomes.ledger;
     let (mut scopes, mut ages, mut delivered) = (SortedMap::<_, Waits>::new(), Vec::new(), 0);
-    let mut failed = 0;
+    let (mut overdue, mut failed) = (SortedMap::<_, Waits>::new(), 0);
     for (id, record, item) in ledger.items() {
         let (outcome, until) = outcomes.of_item(id, record, item);
         if outcome == Outcome::Late {
@@ -51,8 +53,12 @@ fn report_stalls(outcomes: &Outcomes<'_>, run: &mut Assessment) {
         }
         delivered += u64::from(item.consumed.is_some());
         ages.extend(item.consumed.is_none().then(|| until.since(record.sent)));
+        let due = match record.read {
+            Some(_) => ledger.closed(item.row).map_or(until, |at| at.min(until)).max(record.sent),
+            None => record.sent,
+        };
         if until == outcomes.end && outcome != Outcome::InOpenWindow {
-            run.output().unread = run.output().unread.max(until.since(record.sent));
+            run.output().unread = run.output().unread.max(until.since(due));
         }
         failed += u64::from(outcome == Outcome::Unacknowledged);
         let output = Partitioner::Murmur2Random.partition(item.row.0, ledger.setup.partitions);
@@ -60,10 +66,15 @@ fn report_stalls(outcomes: &Outcomes<'_>, run: &mut Assessment) {
             [Some(Scope::All), record.partition.map(Scope::Input), Some(Scope::Output(output))];
         for scope in scopes_of_item.into_iter().flatten() {
             scopes.entry(scope).or_default().add(record.sent, until, item.consumed.is_some());
+            overdue.entry(scope).or_default().add(due, until, item.consumed.is_some());
         }
     }
     let (longest, _) = Waits::report(scopes.into_values(), run);
     run.set_metric("output_stall_ns", longest.0);
+    // Throughput is measured from the first stall, so an empty one marks the start of the input.
+    let start = run.output().stalls.iter().flatten().map(|stall| stall.0).min();
+    Waits::report(overdue.into_values(), run);
+    run.output().stalls.get_or_insert_default().extend(start.map(|at| (at, at)));
     bound_latency(run, delivered, failed, ages);
 }
 

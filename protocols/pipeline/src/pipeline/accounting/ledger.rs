@@ -2,6 +2,7 @@
 
 use rehearsal_protocols_messaging::kafka::checks::shared::Logs;
 use rehearsal_protocols_messaging::kafka::{self, TopicPartition};
+use rehearsal_protocols_streaming::windowing::EventTime;
 use rehearsal_sim::invariant::{EventRef, Ghost, ObservedEvent};
 use rehearsal_sim::protocol::{Kinds, NodeId};
 use rehearsal_sim::sorted::{SortedMap, SortedSet};
@@ -89,6 +90,8 @@ pub(super) struct Ledger {
     pub(super) has_unrecognized_retry: bool,
     /// The items that were written since the last commit.
     uncommitted: Vec<u64>,
+    /// Each advance of the input's watermark, and when a producer sent it.
+    watermarks: Vec<(EventTime, SimTime)>,
 }
 
 fn raise<K: Ord>(maxima: &mut SortedMap<K, u64>, key: K, value: u64) {
@@ -160,6 +163,12 @@ impl Ledger {
         }
     }
 
+    /// When the input that closes a row's window was sent, if it was.
+    pub(super) fn closed(&self, (_, last): Row) -> Option<SimTime> {
+        let index = self.watermarks.partition_point(|(watermark, _)| *watermark <= last);
+        self.watermarks.get(index).map(|(_, sent)| *sent)
+    }
+
     /// Every item with its ID and its record.
     pub(super) fn items(&self) -> impl Iterator<Item = (u64, &RecordEntry, &ItemEntry)> {
         self.records.iter().flat_map(|(id, record)| {
@@ -184,7 +193,10 @@ impl Ghost<Event> for Ledger {
                 let own = self.records.values_mut().filter(|record| record.producer == note.node);
                 own.for_each(|record| record.fail(note.at));
             }
-            Event::InputSent { id, partition, rows } => {
+            Event::InputSent { id, partition, rows, watermark } => {
+                if self.watermarks.last().is_none_or(|(last, _)| last < watermark) {
+                    self.watermarks.push((*watermark, note.at));
+                }
                 let items =
                     rows.iter().map(|row| ItemEntry { row: *row, ..Default::default() }).collect();
                 let record = RecordEntry {

@@ -10,6 +10,7 @@ mod text;
 use rehearsal_protocols_messaging::kafka::checks::shared::warn_of_limits;
 use rehearsal_protocols_messaging::kafka::{self, Offsets};
 use rehearsal_protocols_streaming::dataflow::restarts::{LOOP, warn_of_restart_loop};
+use rehearsal_protocols_streaming::windowing::EventTime;
 use rehearsal_sim::assessment::{Assessment, JobStatus};
 use rehearsal_sim::kinds;
 use rehearsal_sim::protocol::NodeId;
@@ -45,6 +46,8 @@ pub(crate) enum Event {
         id: u64,
         partition: Option<u16>,
         rows: Vec<Row>,
+        /// With this record, the results of all windows that end earlier are due.
+        watermark: EventTime,
     },
     InputAcked {
         partition: u16,

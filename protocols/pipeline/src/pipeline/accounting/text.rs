@@ -15,7 +15,7 @@ impl Event {
                 f.write_str(")")
             }
             Event::ProducerStarted(setup) => write!(f, "ProducerStarted({setup:?})"),
-            Event::InputSent { id, partition, rows } => {
+            Event::InputSent { id, partition, rows, .. } => {
                 write!(f, "InputSent {{ id: {id}, partition: {partition:?}, rows: {rows:?} }}")
             }
             Event::ResultsConsumed { partition, offset, results } => {
