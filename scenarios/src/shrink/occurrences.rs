@@ -6,8 +6,9 @@ use serde_json::{Value, json};
 use super::candidate::{Table, duration_value, span};
 use super::search::ShrinkSearch;
 
-/// The keys that decide when a fault occurs.
-const TIMING_KEYS: [&str; 7] = ["at", "every", "on", "after", "times", "until", "budget"];
+/// The keys that decide whether and when a fault occurs.
+const TIMING_KEYS: [&str; 8] =
+    ["at", "every", "on", "after", "times", "until", "budget", "optional"];
 /// The fault types whose value is a table with a `nodes` key.
 const WITH_NODES: [&str; 9] = [
     "slow",

@@ -54,8 +54,8 @@ impl<'a> dyn Engine<'a> + '_ {
     /// Starts to track whether a fault occurrence has an effect, once its targets are resolved.
     pub(super) fn observe(&mut self, occurrence: usize, nodes: &[NodeId]) {
         let (plan, index) = (self.plan(), self.faults().occurrences[occurrence].fault);
-        let Some(uses) = self.env().uses.filter(|_| self.observes_faults()) else { return };
         self.faults_mut().observed.hit.insert(index);
+        let Some(uses) = self.env().uses.filter(|_| self.observes_faults()) else { return };
         let fault = &plan.faults[index].fault;
         let feature = Feature::needed_by(fault);
         if feature == Some(Feature::Disk) {
@@ -98,12 +98,24 @@ impl<'a> dyn Engine<'a> + '_ {
         faults.observed.without_others.insert(faults.occurrences[occurrence].fault);
     }
 
-    /// Warns of the faults whose time or trigger never came, except generated ones.
+    /// Warns of the faults whose time or trigger never came. Among generated faults, whose misses
+    /// are not reported, it warns only of scripted ones, and also if they never hit a node.
     pub(in crate::simulation) fn warn_of_faults_not_injected(&self, run: &mut Assessment) {
         let (all, check) = (self.plan().faults.len(), self.plan().fault_check());
         let written = if check.is_generated { check.scripted.min(all) } else { all };
-        let missing = (0..written).filter(|index| !self.faults().occurred.contains(index));
-        run.warn_count("faults never injected", missing.count() as u64);
+        let (mut never, mut missed) = (0, 0);
+        for (index, planned) in self.plan().faults[..written].iter().enumerate() {
+            if check.is_generated && self.may_miss(index, &planned.fault) {
+                continue;
+            }
+            if !self.faults().occurred.contains(&index) {
+                never += 1;
+            } else if check.is_generated && !self.faults().observed.hit.contains(&index) {
+                missed += u64::from(self.why_missed(index, &planned.fault).is_some());
+            }
+        }
+        run.warn_count("faults never injected", never);
+        run.warn_count("scripted faults that hit no node", missed);
     }
 
     fn observe_network(&mut self, occurrence: usize, fault: &Fault) {
@@ -179,14 +191,17 @@ impl<'a> dyn Engine<'a> + '_ {
         faults.enumerate().filter_map(check).collect()
     }
 
-    fn why_ineffective(&self, index: usize, fault: &Fault) -> Option<&'static str> {
-        let faults = self.faults();
+    fn may_miss(&self, index: usize, fault: &Fault) -> bool {
         // A restart may be scheduled only as a precaution after other faults, so it need not have
         // an effect.
         let is_precaution =
             fault.repairs() && self.plan().faults.iter().any(|other| !other.fault.repairs());
-        let is_optional = self.plan().fault_check().optional.contains(&index);
-        if is_precaution || is_optional {
+        is_precaution || self.plan().fault_check().optional.contains(&index)
+    }
+
+    fn why_ineffective(&self, index: usize, fault: &Fault) -> Option<&'static str> {
+        let faults = self.faults();
+        if self.may_miss(index, fault) {
             return None;
         }
         if is_zero(fault) {
