@@ -16,15 +16,17 @@ const STALE_READS: &str = "protocol=consul; cluster={}; consul.consistency=stale
 
 /// Each row has an expectation, overrides of the Raft starter under which it holds, and overrides
 /// under which it fails.
-const CASES: [(&str, &str, &str); 15] = [
+const CASES: [(&str, &str, &str); 17] = [
     ("linearizable=true", "", STALE_READS),
     ("violates=\"linearizable\"", STALE_READS, ""),
     ("progress=true", "", OUTAGE),
     ("p50_at_most=\"50ms\"", "", SLOW),
     ("p90_at_most=\"50ms\"", "", SLOW),
+    ("p95_at_most=\"50ms\"", "", SLOW),
     ("p99_at_most=\"1s\"", "", SHORT_OUTAGE),
     ("p999_at_most=\"1s\"", "", SHORT_OUTAGE),
     ("p50_at_least=\"1ms\"", "", FAST),
+    ("p95_at_least=\"50ms\"", SLOW, ""),
     ("p99_at_least=\"1s\"", SHORT_OUTAGE, ""),
     ("throughput_at_least=\"150/s\"", "", OUTAGE),
     ("error_rate_at_most=0.01", "", OUTAGE),

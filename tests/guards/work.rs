@@ -5,6 +5,7 @@ use rehearsal::protocols::catalog::CATALOG;
 use rehearsal::scenarios::starter;
 use rehearsal::sim::catalog::Entry;
 use rehearsal::sim::record::{RunSummary, RunVerdict};
+use rehearsal::sim::time::Span;
 
 use super::support::{load_text, run};
 
@@ -197,4 +198,52 @@ fn progress_fails_if_the_workload_stops_soon_after_its_servers() {
     );
     let head = run_starter("load-balancing", &[workload, fault, "expect=[{ progress = true }]"]);
     assert_eq!(results(&head), [Some(false)]);
+}
+
+#[test]
+fn the_p95_of_a_jobs_output_lies_between_its_neighbours() {
+    let limits = "expect=[{ p90_at_most = '9s' }, { p95_at_most = '9s' }, { p99_at_most = '9s' }]";
+    let all = run_starter("dataflow", &[LIGHT, limits]).expectations;
+    let [p90, p95, p99] = [0, 1, 2].map(|index| Span::parse(&all[index].measured).unwrap());
+    assert!(p90 < p95 && p95 < p99, "{all:?}");
+}
+
+#[test]
+fn waiting_in_an_open_window_is_no_outage() {
+    for (fault, holds) in [
+        ("", true),
+        ("{ at = '6s', crash = 'workers' }", false),
+        ("{ at = '10s', crash = 'consumers' }", false),
+    ] {
+        let set = [
+            "pipeline.input={ start = '4s', every = '100ms' }",
+            "pipeline.job={ split = 1, window = '6s', max_delay = '1s' }",
+            "pipeline.flink.sink.delivery-guarantee=at-least-once",
+            "expect=[{ unavailable_at_most = '2s' }]",
+            &format!("fault=[{fault}]"),
+        ];
+        let head = run_starter("pipeline", &set);
+        assert_eq!(results(&head), [Some(holds)], "{fault}: {:?}", head.expectations);
+        assert!(head.metrics["output_stall_ns"] > 5_000_000_000);
+    }
+}
+
+/// Blocks are missing for a while. Later, a writer crashes and leaves its file leased.
+#[test]
+fn a_block_that_returned_explains_no_later_outage() {
+    let text = "protocol = 'hadoop'
+        duration = '120s'
+        cluster = { masters = 0, clients = 1, datanodes = 3, namenodes = 1 }
+        workload = { users = 1, think = '200ms', keys = 2, size = '1kB' }
+        fault = [{ at = '2s', crash = 'datanodes', restart_after = '45s' },
+          { on = { event = 'PacketAcknowledged', nth = 80 }, crash = 'it', restart_after = '1s' }]
+        [hadoop]
+        input_blocks = 2
+        dfs.blocksize = 1_048_576
+        dfs.heartbeat.interval = 1
+        dfs.namenode.heartbeat.recheck-interval = 1";
+    let head = run(&load_text(text, &[]).unwrap()).head;
+    assert!(head.metrics["missing_blocks_max"] > 0);
+    let reason = head.legally_stuck.unwrap();
+    assert!(reason.ends_with("keep a lease"), "{reason}");
 }

@@ -18,9 +18,10 @@ pub struct Criterion {
 
 /// For each measure: its name, the key of its expectation, and whether that expectation is an upper
 /// bound.
-const MEASURES: [(&str, &str, bool); 9] = [
+const MEASURES: [(&str, &str, bool); 10] = [
     ("p50", "p50_at_most", true),
     ("p90", "p90_at_most", true),
+    ("p95", "p95_at_most", true),
     ("p99", "p99_at_most", true),
     ("p999", "p999_at_most", true),
     ("throughput", "throughput_at_least", false),
@@ -33,8 +34,8 @@ const MEASURES: [(&str, &str, bool); 9] = [
 /// The fraction of operations above each percentile, which is also used as the limit on the error
 /// rate. Percentiles cover only successful operations, so without that limit a cluster that fails
 /// most requests could count as fast.
-const TAIL_FRACTIONS: [(&str, &str); 4] =
-    [("p50", "0.5"), ("p90", "0.1"), ("p99", "0.01"), ("p999", "0.001")];
+const TAIL_FRACTIONS: [(&str, &str); 5] =
+    [("p50", "0.5"), ("p90", "0.1"), ("p95", "0.05"), ("p99", "0.01"), ("p999", "0.001")];
 
 /// Parses a criterion. The error message includes a hint.
 pub fn criterion(text: &str) -> Result<Criterion, String> {

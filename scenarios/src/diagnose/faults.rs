@@ -197,9 +197,14 @@ pub(crate) fn unknown_property(site: Site, property: &str, known: &[&str]) -> Fi
 }
 
 pub(crate) fn unknown_metric(site: Site, name: &str, known: &[&str]) -> Finding {
+    let error = Finding::error(site, format!("unknown metric `{name}`"));
+    // Reports show this measure, but an expectation of its own limits it.
+    if name == "recovery_ns" {
+        return error.help("to limit the recovery time, write `recovered_within = \"5s\"`");
+    }
     let near = suggest::nearest(name, known.iter().copied());
     let near = near.or_else(|| suggest::related(name, known));
-    Finding::error(site, format!("unknown metric `{name}`"))
+    error
         .help_if(near.map(|near| format!("did you mean `{near}`?")))
         .help(format!("available metrics: {}", suggest::list(known.iter().copied())))
 }

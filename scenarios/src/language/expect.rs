@@ -33,6 +33,8 @@ pub(crate) struct ExpectTable {
     pub(crate) p50_at_most: Option<Span>,
     /// Upper bound on the 90th percentile latency.
     pub(crate) p90_at_most: Option<Span>,
+    /// Upper bound on the 95th percentile latency.
+    pub(crate) p95_at_most: Option<Span>,
     /// Upper bound on the 99th percentile latency.
     pub(crate) p99_at_most: Option<Span>,
     /// Upper bound on the 99.9th percentile latency.
@@ -40,6 +42,8 @@ pub(crate) struct ExpectTable {
     /// Lower bound on the median latency of successful operations, for demonstrating the cost of a
     /// poor configuration.
     pub(crate) p50_at_least: Option<Span>,
+    /// Lower bound on the 95th percentile latency of successful operations.
+    pub(crate) p95_at_least: Option<Span>,
     /// Lower bound on the 99th percentile latency of successful operations.
     pub(crate) p99_at_least: Option<Span>,
     /// Minimum rate of successful operations while the workload is active. For a stream job, all

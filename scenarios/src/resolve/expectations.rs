@@ -226,9 +226,11 @@ fn expect(
         "violates" => violates(ctx, read.violates.as_deref()?, invariants, env.entry, path),
         "p50_at_most" => latency(2, read.p50_at_most),
         "p90_at_most" => latency(10, read.p90_at_most),
+        "p95_at_most" => latency(20, read.p95_at_most),
         "p99_at_most" => latency(100, read.p99_at_most),
         "p999_at_most" => latency(1000, read.p999_at_most),
         "p50_at_least" => slow(2, read.p50_at_least),
+        "p95_at_least" => slow(20, read.p95_at_least),
         "p99_at_least" => slow(100, read.p99_at_least),
         "throughput_at_least" => read
             .throughput_at_least

@@ -151,6 +151,8 @@ const KEYS: &[&str] = &[
     "p50_at_most",
     "p90",
     "p90_at_most",
+    "p95_at_least",
+    "p95_at_most",
     "p99",
     "p999",
     "p999_at_most",

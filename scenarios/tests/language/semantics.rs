@@ -235,10 +235,12 @@ fn every_kind_of_expectation() {
     let latency = |one_in| Expect::LatencyAtMost { one_in, bound: Span::millis(20) };
     written("p50_at_most = \"20ms\"", latency(2));
     written("p90_at_most = \"20ms\"", latency(10));
+    written("p95_at_most = \"20ms\"", latency(20));
     written("p99_at_most = \"20ms\"", latency(100));
     written("p999_at_most = \"20ms\"", latency(1000));
     let slow = |one_in| Expect::LatencyAtLeast { one_in, bound: Span::millis(20) };
     written("p50_at_least = \"20ms\"", slow(2));
+    written("p95_at_least = \"20ms\"", slow(20));
     written("p99_at_least = \"20ms\"", slow(100));
     let throughput = Expect::ThroughputAtLeast { operations: 450, per: Span::secs(1) };
     written("throughput_at_least = \"450/s\"", throughput);

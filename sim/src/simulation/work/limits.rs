@@ -129,15 +129,9 @@ impl<'a> dyn Engine<'a> + '_ {
             *age = age.saturating_sub(length((window.1, end)).0);
             *age > bound.0
         });
-        let latency = log.latency(window, &waiting);
-        let span = match one_in {
-            ..=2 => latency.p50,
-            3..=10 => latency.p90,
-            11..=100 => latency.p99,
-            101..=1000 => latency.p999,
-            _ => latency.max,
-        };
-        (Span(span), waiting.iter().fold(latency.count, |all, one| all.saturating_add(one.1)))
+        let (_, percentile) = log.distribution(window, &waiting);
+        let span = percentile(one_in.max(1));
+        (Span(span), waiting.iter().fold(log.count(window), |all, one| all.saturating_add(one.1)))
     }
 
     fn output_progress(&self, output: &MeasuredOutput) -> Finding {

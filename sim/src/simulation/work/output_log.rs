@@ -66,10 +66,14 @@ impl OutputLog {
         self.within(window).iter().map(|batch| u64::from(batch.count)).sum()
     }
 
-    /// The latency of the output in a window, by nearest rank and to three significant digits.
-    /// `waiting` holds the age and number of records that were not output. They can only raise a
-    /// percentile.
-    pub(super) fn latency(&self, window: Period, waiting: &[(u64, u64)]) -> Latency {
+    /// The mean latency of the output in a window, and a function from `n` to the latency that one
+    /// record in `n` exceeds, by nearest rank and to three significant digits. `waiting` holds the
+    /// age and number of records that were not output. They can only raise a percentile.
+    pub(super) fn distribution(
+        &self,
+        window: Period,
+        waiting: &[(u64, u64)],
+    ) -> (u64, impl Fn(u64) -> u64) {
         let (mut done, mut sum) = (SortedMap::<u64, u64>::new(), 0);
         for batch in self.within(window) {
             for (value, count) in samples(batch.count.into(), batch.least.0, batch.most.0) {
@@ -83,11 +87,16 @@ impl OutputLog {
         waiting.sort_unstable();
         let count = self.count(window);
         let total = waiting.iter().fold(count, |total, one| total.saturating_add(one.1));
-        let at = |one_in| below(&done, count / one_in).max(below(&waiting, total / one_in));
+        let mean = u64::try_from(sum / u128::from(count.max(1))).unwrap_or(u64::MAX);
+        (mean, move |one_in| below(&done, count / one_in).max(below(&waiting, total / one_in)))
+    }
+
+    /// Summarizes [`OutputLog::distribution`].
+    pub(super) fn latency(&self, window: Period, waiting: &[(u64, u64)]) -> Latency {
+        let (mean, at) = self.distribution(window, waiting);
         let [p50, p90, p99, p999, max] = [2, 10, 100, 1000, u64::MAX].map(at);
         let max = self.within(window).iter().fold(max, |max, batch| max.max(batch.most.0));
-        let mean = u64::try_from(sum / u128::from(count.max(1))).unwrap_or(u64::MAX);
-        Latency { count, mean, p50, p90, p99, p999, max }
+        Latency { count: self.count(window), mean, p50, p90, p99, p999, max }
     }
 
     /// Sets the percentile metrics that the protocol declares.
