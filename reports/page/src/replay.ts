@@ -278,6 +278,8 @@ class Replay {
       svg.innerHTML = `${overview(trace, wide, high, scene.font * 0.9)}<g></g>`;
     }
     svg.lastElementChild!.innerHTML = brush(trace, scene.from, scene.to, scene.now, wide, high);
+    // Until the reader moves the cursor, a line in the plots would look like an event of the run.
+    if (!scene.veiled) return;
     for (const plot of document.querySelectorAll<SVGElement>(".chart [data-from-zero]")) this.drawCursorIn(plot);
   }
 
@@ -293,6 +295,10 @@ class Replay {
     const x = String(left + (right - left) * Math.min(1, this.scene.now / Math.max(1, this.trace.end)));
     line.setAttribute("x1", x);
     line.setAttribute("x2", x);
+    if (!chart.querySelector(".cursor-label")) line.insertAdjacentHTML("afterend", `<text class="cursor-label" dy="12">replay position</text>`);
+    const isLate = this.scene.now * 2 > this.trace.end;
+    const place = { x, y: line.getAttribute("y1")!, dx: isLate ? "-5" : "5", "text-anchor": isLate ? "end" : "start" };
+    for (const [name, value] of Object.entries(place)) line.nextElementSibling!.setAttribute(name, value);
   }
 
   private remember(): void {

@@ -63,6 +63,7 @@ async function moves(does: string): Promise<void> {
 const opened = [await open(), await open(), await open()].sort((a, b) => a - b)[1]!;
 const all = await page.$$eval("[data-does]:visible", (buttons) => buttons.filter((of) => !(of as HTMLButtonElement).disabled).map((of) => (of as HTMLElement).dataset["does"]!));
 const tried = new Set<string>();
+if (!(await page.$(".theatre *"))) assert.equal(await page.$(".shared-cursor[x1]"), null, "plots show a cursor that nobody moved");
 const jumps = ["back", "step", ...all.filter((does) => does.startsWith("next-")), "violation"].filter((does) => all.includes(does));
 for (const does of jumps) {
   // A report may open at the end of its run.
@@ -71,6 +72,7 @@ for (const does of jumps) {
   await moves(does);
   tried.add(does);
 }
+assert.equal((await page.$$(".cursor-label")).length, (await page.$$(".shared-cursor")).length, "a cursor has no label");
 for (const does of ["in", "out"]) {
   await moves(does);
   tried.add(does);
