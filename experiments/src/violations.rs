@@ -3,7 +3,7 @@
 use std::fmt::{self, Write as _};
 
 use rehearsal_sim::record::{
-    ChainStep, Record, Row, RowKind, RunSummary, TraceRow, Violation, ViolationKind, readable,
+    ChainStep, Record, RowKind, RunSummary, TraceRow, Violation, ViolationKind, readable,
 };
 use rehearsal_sim::time::SimTime;
 
@@ -11,16 +11,22 @@ use crate::text::{BOLD, PLAIN, RED, YELLOW, escape_controls, lines};
 
 /// The violations of a traced run, each with its causal chain. `code` is the location of a panic.
 pub fn violations(record: &Record, found: &[Violation], code: Option<&str>) -> String {
-    with_chains(record, found, code, Record::describe)
+    with_chains(record, found, code, |record, step| {
+        let (node, action) = record.describe(&step.row);
+        (node, record.labelled(&step.annotate(action)))
+    })
 }
 
 /// Like [`violations`], for the message of a failed test. It keeps the protocol's `Debug` output
 /// verbatim, because tests search for that text.
 pub(crate) fn for_test(record: &Record, found: &[Violation]) -> String {
-    with_chains(record, found, None, Record::describe_verbatim)
+    with_chains(record, found, None, |record, step| {
+        let (node, action) = record.describe_verbatim(&step.row);
+        (node, step.annotate(action))
+    })
 }
 
-type Describe = for<'r> fn(&'r Record, &Row<'_>) -> (&'r str, String);
+type Describe = for<'r> fn(&'r Record, &ChainStep<'_>) -> (&'r str, String);
 
 fn with_chains(
     record: &Record,
@@ -97,13 +103,12 @@ pub(crate) fn cell(row: &TraceRow) -> String {
 
 /// Formats a causal chain with one line per step. Faults are marked with `!`.
 fn steps(record: &Record, chain: &[ChainStep<'_>], describe: Describe) -> String {
-    let width = chain.iter().map(|step| describe(record, &step.row).0.len()).max().unwrap_or(0);
+    let width = chain.iter().map(|step| describe(record, step).0.len()).max().unwrap_or(0);
     let mut out = "\n".to_owned();
     for step in chain {
         let row = &step.row;
-        let (time, (node, action)) = (SimTime(row.at_ns).to_string(), describe(record, row));
-        let line =
-            format!("{time:>11}  {node:<width$}  {}", escape_controls(&step.annotate(action)));
+        let (time, (node, action)) = (SimTime(row.at_ns).to_string(), describe(record, step));
+        let line = format!("{time:>11}  {node:<width$}  {}", escape_controls(&action));
         out += &if row.is_fault() || matches!(row.kind, RowKind::Drop | RowKind::Duplicate) {
             format!("  {YELLOW}!{line}{PLAIN}\n")
         } else {

@@ -48,6 +48,11 @@ pub fn alias(aliases: Aliases, released: &str) -> Option<&'static str> {
     aliases.iter().find(|(name, _)| *name == released).map(|(_, alias)| *alias)
 }
 
+/// Replaces the released names of properties in a text for people.
+pub fn labelled(properties: Aliases, text: &str) -> String {
+    properties.iter().fold(text.to_owned(), |text, (name, label)| text.replace(name, label))
+}
+
 /// Whether two names are equal, with `-` and `_` as the same character.
 pub fn is_same_name(a: &str, b: &str) -> bool {
     a.len() == b.len() && a.split(['-', '_']).eq(b.split(['-', '_']))

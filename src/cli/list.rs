@@ -350,7 +350,7 @@ fn bugs(entry: &Entry) -> impl Iterator<Item = Item> {
             "  {}{id}\n      {}\n      violates {}; {DIM}{}{PLAIN}\n",
             with_aliases(&[bug.slug], entry.vocabulary().bugs),
             bug.sentence,
-            bug.property,
+            alias(entry.vocabulary().properties, bug.property).unwrap_or(bug.property),
             bug.source
         );
         let fields = json!({

@@ -25,7 +25,7 @@ Examples:
   rehearsal search ping/spike --vary cluster.servers=1..20 --until \"p99 < 100ms\"
   rehearsal search ping/quiet --vary network.loss=0..0.5 --until \"throughput < 150/s\"
 
-Criteria: p50, p90, p99, p999, throughput, error_rate, unavailable, recovered, leaders and metric.NAME
+Criteria: p50, p90, p95, p99, p999, throughput, error_rate, unavailable, recovered, leaders and metric.NAME
 with < or > and a bound; or a property such as linearizable. Append `during 5s..10s` to set a window.")]
 pub(crate) struct Args {
     #[command(flatten)]
@@ -111,7 +111,9 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     }
     let broken = broken.iter().map(|(index, head)| {
         let scenario = options::Scenario { set: search.overrides(*index), ..args.scenario.clone() };
-        format!("{}: {}", head.violations[0].property, scenario.reproduce(head))
+        let property = &head.violations[0].property;
+        let name = if args.json { property } else { head.label(property) };
+        format!("{name}: {}", scenario.reproduce(head))
     });
     let report = Report { is_idle, args, seeds, tried, broken: broken.collect() };
     let (title, scenario) = (plan.title.clone(), plan.scenario.clone());

@@ -12,8 +12,9 @@ use rehearsal_experiments::table::{self, Column};
 use rehearsal_scenarios::Loaded;
 use rehearsal_scenarios::shrink::{Budget, ShrinkCost, ShrinkError, Shrunk, Size, StopReason};
 use rehearsal_sim::catalog::Entry;
-use rehearsal_sim::record::{RunSummary, RunVerdict, Violation};
+use rehearsal_sim::record::{Glossary, RunSummary, RunVerdict, Violation};
 use rehearsal_sim::time::Span;
+use rehearsal_sim::vocabulary::labelled;
 use serde::Serialize;
 
 use super::results::{self, ResultsDir};
@@ -225,7 +226,10 @@ fn text(loaded: &Loaded, seed: u64, shrunk: &Shrunk, lines: &Commands) -> String
     let (bold, dim, plain) = (print::BOLD, print::DIM, print::PLAIN);
     let mut out = String::new();
     let mut line = |text: String| writeln!(out, "{text}").expect("writing to a String cannot fail");
-    line(format!("{bold}{}{plain} is violated", shrunk.violation.property));
+    let vocabulary = loaded.entry.vocabulary();
+    let glossary = Glossary::new(&vocabulary, &[]);
+    let label = |text: &str| labelled(vocabulary.properties, &glossary.labelled(text));
+    line(format!("{bold}{}{plain} is violated", label(&shrunk.violation.property)));
     line(format!(
         "{dim}{} · seed {seed}{plain}\n",
         console::escape_controls(&loaded.plan.scenario)
@@ -249,7 +253,7 @@ fn text(loaded: &Loaded, seed: u64, shrunk: &Shrunk, lines: &Commands) -> String
     shrunk
         .story
         .iter()
-        .for_each(|sentence| line(format!("  {}", console::escape_controls(sentence))));
+        .for_each(|sentence| line(format!("  {}", console::escape_controls(&label(sentence)))));
     line(format!("\nreproduce:    {}", lines.reproduce));
     line(format!("minimal:      {}", lines.minimal));
     out

@@ -88,7 +88,7 @@ fn performance_expectations_are_skipped() {
 #[test]
 fn expected_rows_are_replaced_by_the_reference_result() {
     let out = TestDir::new().run_line("explore streams/two-times --runs 5").exits(0).out;
-    assert!(out.contains("skipped       rows_as_written"), "{out}");
+    assert!(out.contains("skipped       expected_output"), "{out}");
     assert!(out.contains("checked       results_exactly_once"), "{out}");
 }
 

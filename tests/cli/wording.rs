@@ -84,6 +84,71 @@ fn reports_use_standard_names_and_json_keeps_released_ones() {
 }
 
 #[test]
+fn failures_are_explained_with_standard_names() {
+    let dir = TestDir::new();
+    let case = "lessons/lost-answer --bug new-number";
+    for (line, has_steps) in [
+        (format!("run {case} --verbose"), true),
+        (format!("trace {case}"), true),
+        (format!("shrink {case}"), true),
+        (format!("sweep {case} --seeds 0..2 --no-shrink --verbose"), true),
+        ("hunt new-number --seeds 0..2 --no-shrink".to_owned(), false),
+        ("explore rpc/explore --runs 2".to_owned(), false),
+    ] {
+        let mut out = dir.run_line(&line).out;
+        assert!(out.contains("at_most_once"), "{line}: {out}");
+        assert_eq!(out.contains("timer Timeout"), has_steps, "{line}: {out}");
+        if out.contains("\nreport ") {
+            let page = dir.read(crate::cli::support::after_label("report", &out));
+            let parts = page.split("</script>");
+            out.extend(parts.filter_map(|part| part.split("<script").next()));
+        }
+        // A violation's heading and a check's tooltip also give the name that JSON has.
+        let out = out.replace("at_most_once (done_once)", "").replace("title=\"done_once", "");
+        let old = out
+            .split(['\n', '<'])
+            .find(|it| it.contains("done_once") || it.contains("timer Silence"));
+        assert_eq!(old, None, "{line}");
+    }
+    let out = dir.run_line("trace lessons/slow-or-dead --to 1s").out;
+    assert!(out.contains("Heartbeat#1") && !out.contains("Beat"), "{out}");
+    for line in [format!("trace {case} --format jsonl"), format!("shrink {case} --json")] {
+        let out = dir.run_line(&line).out;
+        assert!(out.contains("timer Silence") && !out.contains("at_most_once"), "{line}: {out}");
+    }
+}
+
+#[test]
+fn scripts_accept_standard_names() {
+    let dir = TestDir::new();
+    dir.write(
+        "case.txt",
+        "cluster primary-backup\n\nboot\nfire n1 Heartbeat\ndeliver n1->* Heartbeat\n",
+    );
+    dir.run_line("script case.txt --rewrite").exits(0);
+    let script = dir.read("case.txt");
+    assert!(script.contains("Beat#1 arrives") && !script.contains("error"), "{script}");
+}
+
+#[test]
+fn a_scripted_fault_that_misses_warns_even_in_a_swarm() {
+    for (fault, warns) in [
+        ("crash = 'leader'", true),
+        ("crash = 'leader', optional = true", false),
+        ("crash = 'n1'", false),
+    ] {
+        let out = run(&format!("{RAFT}fault = [{{ at = '0s', {fault} }}]\n[swarm]")).out;
+        assert_eq!(out.contains("hit no node: 1"), warns, "{out}");
+    }
+}
+
+#[test]
+fn a_bound_on_the_recovery_time_suggests_its_expectation() {
+    let text = "protocol = 'dataflow'\nduration = '1s'\nexpect = [{ metric.recovery_ns.max = 1 }]";
+    assert!(run(text).exits(2).err.contains("`recovered_within = "));
+}
+
+#[test]
 #[ignore = "full tier"]
 fn the_commands_of_the_readme_give_no_warning() {
     let readme = std::fs::read_to_string(repository().join("README.md")).unwrap();

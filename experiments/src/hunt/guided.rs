@@ -1,6 +1,7 @@
 //! Hunts a planted bug with guided search, and with the plain swarm for comparison.
 
 use rehearsal_scenarios::Loaded;
+use rehearsal_sim::vocabulary::Aliases;
 use serde::Serialize;
 
 use super::Target;
@@ -26,6 +27,9 @@ pub struct Row {
     pub bug: &'static str,
     pub scenario: String,
     pub property: Option<String>,
+    /// The standard names of the properties.
+    #[serde(skip)]
+    pub labels: Aliases,
     pub guided: Option<u64>,
     pub swarm: Option<u64>,
     /// Why the guided search was inconclusive, if it was.
@@ -59,6 +63,7 @@ impl Target {
         }
         Ok(Row {
             bug: self.bug.slug,
+            labels: self.entry.vocabulary().properties,
             scenario: self.scenario.clone(),
             guided: property.is_some().then_some(result.runs),
             property,

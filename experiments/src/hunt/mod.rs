@@ -146,6 +146,7 @@ impl Target {
         Row {
             protocol: self.entry.name,
             bug: self.bug.slug,
+            labels: self.entry.vocabulary().properties,
             id: self.bug.id,
             sentence: self.bug.sentence,
             source: self.bug.source,

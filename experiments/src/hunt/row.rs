@@ -1,6 +1,7 @@
 //! The result of hunting one bug.
 
 use rehearsal_sim::record::ViolationKind;
+use rehearsal_sim::vocabulary::Aliases;
 use serde::Serialize;
 
 use crate::statistics::{Proportion, Ratio};
@@ -16,6 +17,9 @@ pub struct Row {
     pub scenario: String,
     /// The property that the bug is declared to violate.
     pub expected: &'static str,
+    /// The standard names of the properties.
+    #[serde(skip)]
+    pub labels: Aliases,
     /// The property that the most seeds violated.
     pub property: Option<String>,
     pub kind: Option<ViolationKind>,

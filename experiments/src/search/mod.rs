@@ -76,9 +76,10 @@ impl Search<'_> {
 
     pub fn run(&self, seeds: &Range<u64>, options: Options) -> Result<Outcome, Failure> {
         let (mut evaluations, mut violating_runs) = (BTreeMap::new(), Vec::new());
-        let is_unrelated = |found: &Violation| {
+        let is_unrelated = |head: &RunSummary, found: &Violation| {
             found.kind != ViolationKind::Expectation
                 && !self.until.text.starts_with(&found.property)
+                && !self.until.text.starts_with(head.label(&found.property))
         };
         let found = bisect::find::<Failure>(self.vary.values.len(), |indices| {
             let loaded = indices.iter().map(|index| self.load(*index));
@@ -87,7 +88,9 @@ impl Search<'_> {
                 compare::run(&Vec::from_iter(&loaded), seeds, options, |record| record.head)?;
             for (&index, heads) in indices.iter().zip(runs) {
                 evaluations.insert(index, self.evaluate(index, &heads));
-                let first = heads.into_iter().find(|head| head.violations.iter().any(is_unrelated));
+                let first = heads
+                    .into_iter()
+                    .find(|head| head.violations.iter().any(|found| is_unrelated(head, found)));
                 violating_runs.extend(first.map(|head| (index, head)));
             }
             Ok(indices.iter().map(|index| evaluations[index].answer).collect())

@@ -201,6 +201,7 @@ impl<'a> Sweep<'a> {
             against: old.map(|old| baseline::compare(old, &facts)),
             host,
             definitions: loaded.entry.metric_definitions(),
+            labels: loaded.entry.vocabulary().properties,
             plot_data: aggregate.plot_data,
             facts,
         })

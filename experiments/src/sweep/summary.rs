@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::record::{Latency, RunSummary, RunVerdict};
+use rehearsal_sim::vocabulary::Aliases;
 use serde::{Deserialize, Serialize};
 
 use super::aggregate::Hits;
@@ -48,6 +49,9 @@ pub struct Summary {
     pub host: Host,
     #[serde(skip)]
     pub definitions: MetricDefinitions,
+    /// The standard names of the properties.
+    #[serde(skip)]
+    pub labels: Aliases,
     #[serde(skip)]
     pub plot_data: PlotData,
 }

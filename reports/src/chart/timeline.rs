@@ -15,7 +15,8 @@ use crate::format::{self, fit, px};
 pub(crate) struct Timeline<'a> {
     pub(super) axis: Axis,
     bands: Bands,
-    violation: Option<&'a Violation>,
+    /// The first violation, and the standard name of its property.
+    violation: Option<(&'a Violation, &'a str)>,
 }
 
 impl Timeline<'_> {
@@ -29,6 +30,7 @@ impl Timeline<'_> {
         let violation = record.head.violations.iter().find(|violation| {
             !matches!(violation.kind, ViolationKind::Expectation | ViolationKind::Nondeterminism)
         });
+        let violation = violation.map(|one| (one, record.head.label(&one.property)));
         Timeline { violation, ..Timeline::new(&bands, record.head.virtual_ns) }
     }
 
@@ -61,14 +63,14 @@ impl Timeline<'_> {
                 title { "Replay position" }
             }
             (self.bands.draw_lanes())
-            @if let Some(violation) = self.violation { (self.marker(violation, area)) }
+            @if let Some((violation, property)) = self.violation { (self.marker(violation, property, area)) }
         };
         Chart { body, height, legend, table }
     }
 
-    fn marker(&self, violation: &Violation, area: Area) -> Markup {
+    fn marker(&self, violation: &Violation, property: &str, area: Area) -> Markup {
         let x = self.x(violation.at_ns);
-        let name = format!("{} violated", violation.property);
+        let name = format!("{property} violated");
         let label = fit(&name, (x - X0).max(X1 - x) - 12.0, SMALL).unwrap_or_default();
         let (offset, anchor) = if x - X0 > X1 - x { (-8.0, "end") } else { (8.0, "start") };
         html! {

@@ -149,6 +149,12 @@ pub struct Failure {
 }
 
 impl Variant {
+    /// Gives the properties in a text their standard names. Not a stable API.
+    #[doc(hidden)]
+    pub fn labelled(&self, text: &str) -> String {
+        self.heads.first().map_or_else(|| text.to_owned(), |head| head.labelled(text))
+    }
+
     /// Returns the numbers of passed, failed and inconclusive runs.
     pub fn verdicts(&self) -> [u64; 3] {
         let count = |verdict| self.heads.iter().filter(|head| head.verdict == verdict).count();
@@ -203,8 +209,7 @@ impl Variant {
             violated: self
                 .heads
                 .iter()
-                .flat_map(|run| &run.violations)
-                .map(|one| &*one.property)
+                .flat_map(|run| run.violations.iter().map(|one| run.label(&one.property)))
                 .collect(),
             spreads: self.spreads(),
             load: Load { offered, succeeded, has_failures },

@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use super::{Comparison, Variant, differences, overlay, tables};
+use super::{Comparison, Failure, Variant, differences, overlay, tables};
 use crate::chart::{Figure, section};
 use crate::export::{self, ExportedPlot};
 use crate::grid::Grid;
@@ -74,7 +74,13 @@ fn figures(comparison: &Comparison, grid: &Grid<'_>) -> [Vec<Figure>; 2] {
 
 fn failure_cards(variant: &Variant) -> impl Iterator<Item = Markup> {
     let runs = variant.failures.iter().take(MAX_FAILURES_PER_VARIANT);
-    runs.map(|run| failure_card(run, &variant.name, ""))
+    runs.map(|run| {
+        failure_card(
+            &Failure { what: variant.labelled(&run.what), ..run.clone() },
+            &variant.name,
+            "",
+        )
+    })
 }
 
 fn footer(comparison: &Comparison) -> Markup {

@@ -189,16 +189,20 @@ fn summary(head: &RunSummary) -> Option<Markup> {
     if let Some(violation) = head.violations.first() {
         let more = head.violations.len() as u64 - 1;
         return Some(html! {
-            strong { (violation.property) } ": " (first_sentence(&violation.message))
+            strong { (head.labelled(&violation.property)) } ": " (first_sentence(&violation.message))
             @if more > 0 { " And " (plural(more, "further violation")) "." }
         });
     }
     if let Some(open) = head.expectations.iter().find(|expectation| expectation.holds.is_none()) {
-        return Some(html! { code { (open.expect) } ": " (first_sentence(&open.measured)) });
+        return Some(
+            html! { code { (head.labelled(&open.expect)) } ": " (first_sentence(&open.measured)) },
+        );
     }
     let stalled =
         head.legally_stuck.as_ref().map(|why| html! { "Stalled: " (first_sentence(why)) });
-    stalled.or_else(|| (!head.warnings().is_empty()).then(|| html! { (head.headline()) }))
+    stalled.or_else(|| {
+        (!head.warnings().is_empty()).then(|| html! { (head.labelled(&head.headline())) })
+    })
 }
 
 /// Returns the first sentence of a text, truncated if it is long.

@@ -10,8 +10,11 @@ pub(super) fn answer(record: &Record) -> String {
         let expected = if first.is_expected { "as expected, " } else { "" };
         // A long message is printed below, in full.
         let is_short = first.message.len() <= 100 && !first.message.contains('\n');
-        let message =
-            if is_short { first.message } else { &format!("{} was violated", first.property) };
+        let message = if is_short {
+            first.message
+        } else {
+            &format!("{} was violated", head.labelled(first.property))
+        };
         sentences.push(format!("{expected}a check failed at {}: {message}", span(first.at_ns)));
     } else if let Some(first) = head.violations.first() {
         let subject = if first.kind == ViolationKind::Expectation { "the scenario " } else { "" };

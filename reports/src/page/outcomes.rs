@@ -42,7 +42,7 @@ impl Outcomes {
     pub(crate) fn add_run(&mut self, head: &RunSummary) {
         self.verdicts[head.verdict as usize] += 1;
         for warning in head.warnings() {
-            *self.warnings.entry(warning.text).or_default() += 1;
+            *self.warnings.entry(head.labelled(&warning.text)).or_default() += 1;
         }
         let mut checks = BTreeMap::new();
         for check in [head.property_checks(), head.expectation_checks()].concat() {
@@ -50,7 +50,7 @@ impl Outcomes {
                 Some(guarantee) => format!("{guarantee}, in place of {}", check.name),
                 None => check.name,
             };
-            checks.extend(check.evidence.map(|evidence| (name, evidence)));
+            checks.extend(check.evidence.map(|evidence| (head.labelled(&name), evidence)));
         }
         for (name, evidence) in checks {
             self.add_evidence(&name, evidence.count.min(1), evidence.count, &evidence.unit);

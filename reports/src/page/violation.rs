@@ -121,7 +121,7 @@ fn omission_note(trace: &Trace) -> String {
 fn trace_row(record: &Record, step: &ChainStep<'_>) -> Markup {
     let row = &step.row;
     let (node, action) = record.describe(row);
-    let action = step.annotate(action);
+    let action = record.labelled(&step.annotate(action));
     let class = match row.kind {
         RowKind::Violation => Some("broken"),
         RowKind::Drop | RowKind::Duplicate => Some("harm"),

@@ -174,7 +174,7 @@ fn row_text(record: &Record, row: &Row<'_>) -> String {
         RowKind::SelfMessage => format!("@ {text}"),
         _ => text.into_owned(),
     };
-    one_line(&description)
+    one_line(&record.labelled(&description))
 }
 
 /// Formats a fault, a violation or a row without a node as a horizontal rule across all columns.
@@ -184,7 +184,7 @@ fn rule(record: &Record, row: &Row<'_>) -> String {
         "{:>12} ── {}:{place} {} ",
         SimTime(row.at_ns).to_string(),
         row.kind.name(),
-        row.display()
+        record.labelled(&row.display())
     );
     let line = shorten(&one_line(&line), WIDTH);
     let rest = WIDTH.saturating_sub(line.chars().count());

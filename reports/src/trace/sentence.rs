@@ -12,7 +12,7 @@ pub fn sentence(record: &Record, row: &Row<'_>) -> String {
         "" => String::new(),
         contents => format!(": {contents}"),
     };
-    one_line(&match row.kind {
+    let sentence = match row.kind {
         RowKind::Send => format!("{node} sends {message} to {peer}{}", payload()),
         RowKind::Deliver => format!("{node} receives {message} from {peer}{}", payload()),
         RowKind::Drop => format!("{message} from {node} to {peer} is dropped: {text}"),
@@ -26,5 +26,6 @@ pub fn sentence(record: &Record, row: &Row<'_>) -> String {
             Some(_) => format!("{node} {text}"),
             None => text.into_owned(),
         },
-    })
+    };
+    one_line(&record.labelled(&sentence))
 }

@@ -88,18 +88,9 @@ impl Loaded {
     }
 
     fn glossary(&self) -> Glossary {
-        let own = |pairs: &[(&str, &str)]| {
-            pairs.iter().map(|(name, text)| ((*name).to_owned(), (*text).to_owned())).collect()
-        };
         let invariants = (self.entry.invariants)().into_iter().map(|one| (one.name, one.sentence));
         let progress = ("progress", "work keeps completing once the faults have ended");
-        let vocabulary = self.entry.vocabulary();
-        Glossary {
-            properties: own(&Vec::from_iter(invariants.chain([progress]))),
-            messages: own(vocabulary.messages),
-            timers: own(vocabulary.timers),
-            notation: own(vocabulary.notation),
-        }
+        Glossary::new(&self.entry.vocabulary(), &Vec::from_iter(invariants.chain([progress])))
     }
 }
 

@@ -410,6 +410,12 @@ impl RunSummary {
         labels.fold(text.to_owned(), |text, (name, label, _)| text.replace(name, label))
     }
 
+    /// A property's standard name. Not a stable API.
+    #[doc(hidden)]
+    pub fn label<'a>(&'a self, property: &'a str) -> &'a str {
+        self.stored("label|").find(|(name, ..)| *name == property).map_or(property, |found| found.1)
+    }
+
     /// A property's standard name, followed by its name in JSON if that differs. Not a stable API.
     #[doc(hidden)]
     pub fn property_title(&self, name: &str) -> String {

@@ -2,6 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::Record;
+use crate::vocabulary::Vocabulary;
+
 /// The text that introduces and explains a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -28,8 +31,50 @@ pub struct Glossary {
     pub messages: Vec<(String, String)>,
     /// The labels of timer kinds.
     pub timers: Vec<(String, String)>,
-    /// See [`Vocabulary::notation`](crate::vocabulary::Vocabulary::notation).
+    /// See [`Vocabulary::notation`].
     pub notation: Vec<(String, String)>,
+}
+
+impl Glossary {
+    /// A protocol's labels, with the given descriptions of its properties.
+    pub fn new(vocabulary: &Vocabulary, properties: &[(&str, &str)]) -> Glossary {
+        let own = |pairs: &[(&str, &str)]| {
+            pairs.iter().map(|(name, text)| ((*name).to_owned(), (*text).to_owned())).collect()
+        };
+        Glossary {
+            properties: own(properties),
+            messages: own(vocabulary.messages),
+            timers: own(vocabulary.timers),
+            notation: own(vocabulary.notation),
+        }
+    }
+
+    /// Labels each message (`Beat#3`) and timer (`timer Beat`) in a text for people. The same word
+    /// elsewhere may be an event or a value, and is kept.
+    pub fn labelled(&self, text: &str) -> String {
+        let is_separator = |letter: char| !letter.is_ascii_alphanumeric();
+        let mut out = String::new();
+        for part in text.split_inclusive(is_separator) {
+            let (word, separator) = part.split_at(part.trim_end_matches(is_separator).len());
+            let labels = match separator {
+                "#" => &self.messages[..],
+                _ if out.ends_with("timer ") => &self.timers,
+                _ => &[],
+            };
+            out += labels.iter().find(|(name, _)| name == word).map_or(word, |(_, label)| label);
+            out += separator;
+        }
+        out
+    }
+}
+
+impl Record {
+    /// Gives the properties, messages and timers in the description of a trace row their standard
+    /// names. Not a stable API.
+    #[doc(hidden)]
+    pub fn labelled(&self, text: &str) -> String {
+        self.head.labelled(&self.trace.narration().glossary.labelled(text))
+    }
 }
 
 /// A caption and the instant of the run that it describes.

@@ -53,7 +53,7 @@ pub struct Trace {
     pub(crate) citations: Vec<Citation>,
     pub(crate) statuses: Vec<StatusStep>,
     pub(crate) chain: Option<StoredChain>,
-    narration: Narration,
+    pub(crate) narration: Narration,
     /// Not serialized, because only the replay needs them, and it is stored in its own encoding.
     pub(crate) countdowns: Vec<Countdown>,
 }

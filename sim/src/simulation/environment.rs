@@ -31,6 +31,7 @@ use crate::record::{
 use crate::time::SimTime;
 use crate::uses::Uses;
 use crate::view::PackedFields;
+use crate::vocabulary::Vocabulary;
 
 /// Identifies a kind of event in the digest. Changing a value changes the digests of stored runs.
 #[derive(Clone, Copy, Debug)]
@@ -76,6 +77,7 @@ pub(crate) struct ProtocolMetadata {
     pub(crate) statuses: &'static [&'static str],
     pub(crate) metrics: &'static [&'static str],
     pub(crate) probes: &'static [Probe],
+    pub(crate) vocabulary: &'static Vocabulary,
     pub(crate) uses_connections: bool,
 }
 

@@ -17,7 +17,7 @@ use super::{Build, Event, InFlightMessage, Simulation, StepCause};
 use crate::metrics::Histogram;
 use crate::plan::{Plan, RunOptions};
 use crate::protocol::NodeId;
-use crate::record::{Record, RunSummary, RunVerdict, ViolationKind};
+use crate::record::{Glossary, Record, RunSummary, RunVerdict, ViolationKind};
 use crate::time::SimTime;
 
 /// The number of events at one instant beyond which a run counts as a livelock.
@@ -396,6 +396,11 @@ pub(super) fn finish<'a>(
     let output = outcome.output_period.filter(|_| options.is_drawn);
     component_series.extend(output.map(|period| env.output_log.series(period, env.now)));
     let latencies = env.operation_log.sorted_latencies();
+    let tracer = env.tracer.or(env.checksum.map(|checksum| checksum.finish(env.now)));
+    let mut trace = tracer.map(super::trace::Tracer::finish);
+    if let Some(trace) = &mut trace {
+        trace.narration.glossary = Glossary::new(env.metadata.vocabulary, &[]);
+    }
     Record {
         head: RunSummary {
             scenario: plan.scenario.clone(),
@@ -428,11 +433,7 @@ pub(super) fn finish<'a>(
         latencies: Histogram::of_sorted(&latencies),
         standings: env.status_changes,
         told: history,
-        trace: env
-            .tracer
-            .or(env.checksum.map(|checksum| checksum.finish(env.now)))
-            .map(super::trace::Tracer::finish)
-            .unwrap_or_default(),
+        trace: trace.unwrap_or_default(),
     }
 }
 

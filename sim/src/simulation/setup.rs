@@ -125,6 +125,7 @@ fn metadata<P: Protocol>() -> ProtocolMetadata {
         statuses: P::RANKS,
         metrics: P::METRICS,
         probes: P::PROBES,
+        vocabulary: const { &P::VOCABULARY },
         uses_connections: P::USES_CONNECTIONS,
     }
 }

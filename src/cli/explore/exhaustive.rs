@@ -6,6 +6,7 @@ use rehearsal_experiments::exhaustive::{Error, Options, Statistics, explore};
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::quantity::Decimal;
 use rehearsal_sim::record::RunVerdict;
+use rehearsal_sim::vocabulary::labelled;
 use serde_json::json;
 
 use super::save::save;
@@ -82,6 +83,7 @@ pub(super) fn main(catalog: &[Entry], args: &super::Args) -> Result<Exit, Failur
     } else {
         let reproduce = reproduce.map_or(String::new(), |line| format!("reproduce      {line}\n"));
         let name = console::escape_controls(&loaded.plan.scenario);
+        let report = labelled(loaded.entry.vocabulary().properties, &report.to_string());
         format!("{report}{reproduce}\n{colour}{verdict}{PLAIN}  {name}: {summary}\n")
     })?;
     saved.map(|_| exit)

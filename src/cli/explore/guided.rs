@@ -6,6 +6,7 @@ use rehearsal_experiments::explore::{Counterexample, Exploration, Guided};
 use rehearsal_scenarios::Loaded;
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::record::Measured;
+use rehearsal_sim::vocabulary::labelled;
 use serde_json::json;
 
 use super::Args;
@@ -112,7 +113,7 @@ impl Output<'_> {
             counted(result.states, "abstract state"),
         );
         let Some(Counterexample { record, .. }) = &result.counterexample else {
-            return text + &self.checks();
+            return text + &labelled(loaded.entry.vocabulary().properties, &self.checks());
         };
         text += &print::violations(record, &record.head.violations, None);
         if let (Some(file), Some(run), Some(shrink)) =

@@ -6,6 +6,7 @@ use rehearsal_experiments::hunt::Target;
 use rehearsal_experiments::hunt::guided::{Limits, Row};
 use rehearsal_experiments::table;
 use rehearsal_scenarios::Loaded;
+use rehearsal_sim::vocabulary::labelled;
 use serde_json::json;
 
 use super::Args;
@@ -68,7 +69,7 @@ fn cells(rows: &[Row], limits: Limits) -> Vec<Vec<String>> {
         [
             row.bug,
             &console::escape_controls(&row.scenario),
-            property,
+            &labelled(row.labels, property),
             &runs(row.guided),
             &runs(row.swarm),
         ]

@@ -7,6 +7,7 @@ use rehearsal_experiments::statistics::{Proportion, Ratio};
 use rehearsal_experiments::table;
 use rehearsal_sim::record::ViolationKind;
 use rehearsal_sim::sort::CompactSort;
+use rehearsal_sim::vocabulary::labelled;
 use serde::Serialize;
 
 use crate::cli::print;
@@ -46,14 +47,14 @@ fn caught(row: &Row, quote: &str) -> String {
         _ => format!(" {}", print::grouped(seeds)),
     };
     let word = |(name, seeds): &&(String, u64)| format!("{quote}{name}{quote}{}", count(*seeds));
-    all.iter().map(word).collect::<Vec<_>>().join(", ")
+    labelled(row.labels, &all.iter().map(word).collect::<Vec<_>>().join(", "))
 }
 
 /// A sentence that names the bug's documented property, if only other properties detected the bug.
 fn expected_property_note(row: &Row) -> String {
     let is_expected = |(name, _): &(String, u64)| name == row.expected;
     match row.outcome == Outcome::Found && !row.caught_by.iter().any(is_expected) {
-        true => format!(" It can also violate `{}`.", row.expected),
+        true => format!(" It can also violate `{}`.", labelled(row.labels, row.expected)),
         false => String::new(),
     }
 }

@@ -131,14 +131,15 @@ impl<'a> Player<'a> {
         Ok(left_out + &shown[hidden..].concat())
     }
 
-    /// Whether each word occurs in the row's node name, kind, address or text.
+    /// Whether each word occurs in the row's node name, kind, address or text, under either the
+    /// released or the standard names.
     fn matches(&self, row: &Row<'_>, words: &[String]) -> bool {
         let node = row.node.and_then(|node| self.record.nodes.get(node as usize));
         let node = node.map_or("", |node| node.name.as_str());
         // Match boot rows as `boots`, so that `until n1 boots` also finds a restart.
         let kind = if row.kind == RowKind::Boot { "boots" } else { row.kind.name() };
         let all = format!("{node} {kind} {} {}", row.address(), row.display());
-        let all = all.to_lowercase();
+        let all = format!("{all} {}", self.record.labelled(&all)).to_lowercase();
         words.iter().all(|word| all.contains(word.as_str()))
     }
 
@@ -252,7 +253,7 @@ impl<'a> Player<'a> {
                 Some(violation) => Failure::new(
                     format!(
                         "{} is checked over the whole run: {}",
-                        violation.property,
+                        head.label(&violation.property),
                         console::escape_controls(&violation.message)
                     ),
                     "no single step violated it",

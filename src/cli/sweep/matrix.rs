@@ -6,6 +6,7 @@ use rehearsal_reports::sweep::MatrixSweep;
 use rehearsal_scenarios::{Point, Variants};
 use rehearsal_sim::record::RunVerdict;
 use rehearsal_sim::simulation::Digest;
+use rehearsal_sim::vocabulary::labelled;
 use serde::Serialize;
 
 use super::{Args, Job, execute, junit};
@@ -117,6 +118,8 @@ fn text(
         described += usize::from(!summary.failures.is_empty());
     }
     let [passed, failed, inconclusive] = counts.map(print::grouped);
+    let warnings =
+        print::warnings(&totals, summaries.iter().map(|(_, one)| one.facts.digests.len()).sum());
     let top = format!(
         "{}  {BOLD}{}{PLAIN}{}\n{}{} of {planned} points · seeds {}..{} · {passed} passed, {failed} failed, \
          {inconclusive} inconclusive\n{DIM}digest over all points {digest}{PLAIN}\n{}\n",
@@ -127,7 +130,7 @@ fn text(
         summaries.len(),
         output.seeds[0],
         output.seeds[1],
-        print::warnings(&totals, summaries.iter().map(|(_, one)| one.facts.digests.len()).sum()),
+        summaries.iter().fold(warnings, |text, (_, one)| labelled(one.labels, &text)),
     );
     details += &violated_properties(summaries.iter().flat_map(|(point, summary)| {
         summary.failures.iter().map(|run| (format!("point {}", point.number), &run.head))
@@ -159,7 +162,8 @@ fn problems(point: u32, summary: &Summary, describes: bool) -> String {
     }
     if let Some(run) = summary.failures.first().filter(|_| describes) {
         let (badge, seed) = (print::badge(run.head.verdict), run.head.seed);
-        let reason = print::lines(&reasons(&run.head).next().unwrap_or_default()).join("\n  ");
+        let reason = run.head.labelled(&reasons(&run.head).next().unwrap_or_default());
+        let reason = print::lines(&reason).join("\n  ");
         text += &format!("\n{badge}  point {point}, seed {seed}\n  {reason}\n");
         text += &format!("  reproduce: {}\n", run.reproduce);
         text.extend(run.minimal.iter().map(|minimal| format!("  minimal:   {minimal}\n")));

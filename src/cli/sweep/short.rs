@@ -5,6 +5,7 @@ use std::fmt::{self, Write as _};
 use rehearsal_experiments::sweep::{Band, Outcome, Summary};
 use rehearsal_experiments::violations::reasons;
 use rehearsal_sim::record::Record;
+use rehearsal_sim::vocabulary::labelled;
 
 use super::{Finished, baseline, table};
 use crate::cli::{console, print};
@@ -62,7 +63,7 @@ fn coverage(summary: &Summary) -> String {
         let hit = summary.probes.iter().filter(|hits| hits.seeds > 0).count();
         text += &format!(" · {hit} of {} probes hit", summary.probes.len());
     }
-    text + "\n"
+    labelled(summary.labels, &text) + "\n"
 }
 
 /// Describes the first `count` runs that did not pass, adds a line for each further combination of
@@ -86,7 +87,7 @@ fn describe(
             table::describe(out, run, text.as_deref().map(str::trim_start))?;
         } else if !seen.contains(&properties(run)) {
             let reasons: Vec<String> = reasons(head).take(head.violations.len().max(1)).collect();
-            let reasons = print::lines(&reasons.join("\n")).join("\n  ");
+            let reasons = print::lines(&head.labelled(&reasons.join("\n"))).join("\n  ");
             writeln!(out, "seed {}: {}  {reasons}", head.seed, print::badge(head.verdict))?;
         }
         seen.push(properties(run));

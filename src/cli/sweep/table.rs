@@ -10,6 +10,7 @@ use rehearsal_reports::comparison;
 use rehearsal_sim::metrics::{MetricDefinition, MetricDefinitions, NO_DATA};
 use rehearsal_sim::record::Record;
 use rehearsal_sim::time::SimTime;
+use rehearsal_sim::vocabulary::labelled;
 
 use super::baseline;
 use crate::cli::console;
@@ -91,7 +92,10 @@ pub(super) fn head(
         print::counted(summary.repeated, "seed"),
         summary.digest
     )?;
-    out.push_str(&print::warnings(&summary.evidence, facts.digests.len()));
+    out.push_str(&labelled(
+        summary.labels,
+        &print::warnings(&summary.evidence, facts.digests.len()),
+    ));
     if let Some([from, to]) = facts.asked {
         writeln!(out, "{DIM}stopped at the first failure; requested {from}..{to}{PLAIN}")?;
     }
@@ -116,6 +120,7 @@ pub(super) fn head(
 /// Writes a table of how many seeds exercised each check, and how many items it examined.
 fn evidence(out: &mut String, summary: &Summary) -> fmt::Result {
     let checks = summary.evidence.expectations.iter().chain(&summary.evidence.properties);
+    let checks = checks.map(|(name, total)| (labelled(summary.labels, name), total));
     let width = checks.clone().map(|(name, _)| name.chars().count()).max().unwrap_or(0);
     let columns = |style| [Column::left(0, width).styled(style), NUMBER, SEED];
     writeln!(out, "\n{}", line(&columns(BOLD), &["checks", "seeds", "examined"]))?;
@@ -129,7 +134,7 @@ fn evidence(out: &mut String, summary: &Summary) -> fmt::Result {
             "{}",
             line(
                 &columns(""),
-                &[&console::escape_controls(name), &print::grouped(total.runs), &examined]
+                &[&console::escape_controls(&name), &print::grouped(total.runs), &examined]
             )
         )?;
     }
@@ -290,7 +295,7 @@ pub(super) fn describe(
         writeln!(
             out,
             "  {}: {}",
-            console::escape_controls(&names.join(", ")),
+            console::escape_controls(&head.labelled(&names.join(", "))),
             console::escape_controls(&same[0].measured)
         )?;
     }

@@ -230,7 +230,8 @@ impl VariantJson {
 /// Formats the warnings of all runs, followed by an empty line.
 pub(crate) fn warnings(variants: &[Variant]) -> String {
     let heads = variants.iter().flat_map(|variant| &variant.heads);
-    print::warnings(&Totals::over(heads.clone()), heads.count()) + "\n"
+    let text = print::warnings(&Totals::over(heads.clone()), heads.count());
+    variants.iter().fold(text, |text, variant| variant.labelled(&text)) + "\n"
 }
 
 /// The median of each metric.
@@ -370,7 +371,8 @@ pub(crate) fn failures(variants: &[Variant], limit: usize) -> String {
     let mut shown = 0;
     for (variant, run) in with(RunVerdict::Fail).chain(with(RunVerdict::Inconclusive)).take(limit) {
         shown += 1;
-        let (badge, what) = (print::badge(run.verdict), print::lines(&run.what).join("\n  "));
+        let (badge, what) =
+            (print::badge(run.verdict), print::lines(&variant.labelled(&run.what)).join("\n  "));
         text += &format!(
             "\n{badge}  {}, seed {}\n  {what}\n",
             console::escape_controls(&variant.name),
@@ -401,7 +403,8 @@ pub(crate) fn violated_properties<'a>(
         for violation in &head.violations {
             if !seen.contains(&&violation.property) {
                 seen.push(&violation.property);
-                parts.push(format!("{} ({place}, seed {})", violation.property, head.seed));
+                let property = head.label(&violation.property);
+                parts.push(format!("{property} ({place}, seed {})", head.seed));
             }
         }
     }

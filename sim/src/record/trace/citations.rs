@@ -45,6 +45,7 @@ impl Trace {
         self.citations.clone_from(&original.citations);
         self.statuses.clone_from(&original.statuses);
         self.chain.clone_from(&original.chain);
+        self.narration.glossary = original.narration.glossary.clone();
     }
 
     pub(crate) fn citation(&self, violation: &Violation) -> Option<&Citation> {

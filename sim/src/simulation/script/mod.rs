@@ -19,6 +19,7 @@ use crate::protocol::NodeId;
 use crate::record::{Detail, DropReason, FaultScope, FaultType, RowKind, Violation};
 use crate::script::{COMMANDS, ScriptDriver};
 use crate::time::{SimTime, Span};
+use crate::vocabulary::alias;
 
 /// The fault index that all of a script's cuts share, so that `heal` ends them together.
 const SCRIPT_FAULT: usize = usize::MAX;
@@ -244,8 +245,12 @@ impl<'a> dyn Engine<'a> + '_ {
     fn fire_command(&mut self, node: &str, timer: &str) -> Result<(), String> {
         let id = self.node_by_name(node)?;
         let (timers, kinds) = (self.node(id).timers(), self.env().metadata.timers);
+        let aliases = self.env().metadata.vocabulary.timers;
         let named = |(kind, text): &(usize, String)| {
-            kinds[*kind] == timer || text == timer || self.readable(text) == timer
+            kinds[*kind] == timer
+                || alias(aliases, kinds[*kind]) == Some(timer)
+                || text == timer
+                || self.readable(text) == timer
         };
         let list = |indices: &[usize]| {
             let names: Vec<_> =

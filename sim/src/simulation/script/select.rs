@@ -2,7 +2,9 @@
 
 use crate::protocol::NodeId;
 use crate::simulation::engine::Engine;
+use crate::simulation::environment::ProtocolMetadata;
 use crate::simulation::network::MessageId;
+use crate::vocabulary::alias;
 
 /// One end of a link, or `*`.
 type End = Option<NodeId>;
@@ -68,7 +70,7 @@ impl<'a> dyn Engine<'a> + '_ {
                 let Some(selector) = last else {
                     return Err(format!("\"{word}\" is no link; write n1->n2, n1->* or *->n2"));
                 };
-                let (kind, nth) = parse_message(self.env().metadata.messages, word)?;
+                let (kind, nth) = parse_message(&self.env().metadata, word)?;
                 (selector.kind, selector.nth) = (Some(kind), nth);
                 selector.text = format!("{} {word}", selector.text);
             }
@@ -117,14 +119,15 @@ impl<'a> dyn Engine<'a> + '_ {
 }
 
 /// Parses `AppendEntries#3`, or `AppendEntries` for all messages of that kind.
-fn parse_message(kinds: &[&str], text: &str) -> Result<(usize, Option<u32>), String> {
+fn parse_message(protocol: &ProtocolMetadata, text: &str) -> Result<(usize, Option<u32>), String> {
+    let (kinds, aliases) = (protocol.messages, protocol.vocabulary.messages);
     let (name, nth) = match text.split_once('#') {
         Some((name, nth)) => (name, Some(nth)),
         None => (text, None),
     };
     let kind = kinds
         .iter()
-        .position(|kind| *kind == name)
+        .position(|kind| *kind == name || alias(aliases, kind) == Some(name))
         .ok_or_else(|| format!("no kind of message \"{name}\"; there are {}", kinds.join(", ")))?;
     let nth = nth.map(|nth| nth.parse().map_err(|_| format!("\"#{nth}\" is no number")));
     Ok((kind, nth.transpose()?))
