@@ -1,5 +1,6 @@
 //! Follows a path of a scenario through the schemas of the language and of its protocol.
 
+use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::LazyLock;
 
@@ -13,6 +14,25 @@ use crate::tree::{Path, Step, Tree};
 pub(crate) const ALIAS: &str = "x-alias";
 
 static LANGUAGE: LazyLock<Value> = LazyLock::new(|| complete_schema(&[]));
+
+/// Scenario schemas that each have at most one protocol, because one with all is slow to build.
+#[derive(Default)]
+pub(crate) struct PartialSchemas(BTreeMap<&'static str, Value>);
+
+impl PartialSchemas {
+    /// A schema that describes the value at `path`.
+    pub(crate) fn covering(&mut self, path: &Path, catalog: &[Entry]) -> &Value {
+        let table = match &path.0[..] {
+            [Step::Key(node), _, Step::Key(table), ..] if node == "node" => table,
+            [Step::Key(table), ..] => table,
+            _ => "",
+        };
+        match catalog.iter().rfind(|entry| entry.name == table) {
+            Some(entry) => self.0.entry(entry.name).or_insert_with(|| complete_schema(&[*entry])),
+            None => &LANGUAGE,
+        }
+    }
+}
 
 /// The schemas of the protocols that a scenario selects or has a table for.
 pub(crate) struct Schemas(Vec<(&'static str, Rc<Value>)>);

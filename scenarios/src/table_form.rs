@@ -5,7 +5,8 @@ use rehearsal_sim::catalog::Entry;
 use serde_json::Value;
 
 use crate::report::{Finding, Severity};
-use crate::schema::{alternatives, complete_schema, follow, forms_at, keys};
+use crate::schema::{alternatives, follow, forms_at, keys};
+use crate::schema_cursor::PartialSchemas;
 use crate::source::Site;
 use crate::tree::{Data, Path, Step, Tree};
 use crate::{diagnose, toml_text};
@@ -19,12 +20,12 @@ const MAX_ERRORS: usize = 200;
 /// Replaces each error about a bare variant name with one that shows an example table from the
 /// schema.
 pub(crate) fn explain(findings: &mut [Finding], tree: &Tree, catalog: &[Entry]) {
-    let mut root = None;
+    let mut schemas = PartialSchemas::default();
     let errors = findings.iter_mut().filter(|finding| finding.severity() == Severity::Error);
     for finding in errors.take(MAX_ERRORS) {
         let Some(site) = finding.site().cloned() else { continue };
         let Some((path, name)) = word_at(tree, &site) else { continue };
-        let root = &*root.get_or_insert_with(|| complete_schema(catalog));
+        let root = schemas.covering(&path, catalog);
         let forms = forms_at(root, &path);
         if let Some(form) = forms.into_iter().find(|form| form["properties"].get(name).is_some()) {
             let value = form["examples"][0].get(name).cloned();

@@ -1,5 +1,6 @@
 //! Loads and runs scenarios, and reduces a run to its measured result.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use rehearsal::protocols::catalog::CATALOG;
@@ -13,11 +14,13 @@ const EVENT_COUNTS: &[&str] = &["bug_evaluations", "timers_fired"];
 
 /// The scenario that `rehearsal new` writes for a protocol, unless that departs from the defaults.
 pub(crate) fn starter(entry: &Entry) -> String {
-    match entry.name {
+    thread_local!(static KNOWN: RefCell<BTreeMap<&'static str, String>> = RefCell::default());
+    let write = || match entry.name {
         "dataflow" => include_str!("bases/dataflow.toml").to_owned(),
         "load-balancing" => include_str!("bases/load-balancing.toml").to_owned(),
         _ => scenarios::starter(entry).replace("crash = \"leader\"", "crash = \"n1\""),
-    }
+    };
+    KNOWN.with_borrow_mut(|known| known.entry(entry.name).or_insert_with(write).clone())
 }
 
 /// Loads a scenario text with overrides such as `network.loss=0.1`.

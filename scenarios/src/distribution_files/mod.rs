@@ -13,7 +13,8 @@ use serde_json::{Value, json};
 
 use crate::properties::Expander;
 use crate::report::Finding;
-use crate::schema::{complete_schema, forms_at};
+use crate::schema::forms_at;
+use crate::schema_cursor::PartialSchemas;
 use crate::source::Site;
 use crate::toml_text;
 use crate::tree::{Data, Path, Step, Tree};
@@ -28,8 +29,7 @@ const EXTENSIONS: [&str; 6] = [".csv", ".tsv", ".txt", ".prom", ".hgrm", ".log"]
 /// Reads the distribution files of a scenario, each once for all matrix points.
 #[derive(Default)]
 pub(crate) struct DistributionFiles {
-    /// The scenario's schema. It is slow to build, and most scenarios never need it.
-    schema: Option<Value>,
+    schemas: PartialSchemas,
     /// The distribution and the diagnostics of each table, by the location and text of the table.
     known: BTreeMap<(Site, String), (Value, Vec<Finding>)>,
 }
@@ -76,7 +76,7 @@ impl DistributionFiles {
     }
 
     fn is_distribution(&mut self, path: &Path, catalog: &[Entry]) -> bool {
-        let root = self.schema.get_or_insert_with(|| complete_schema(catalog));
+        let root = self.schemas.covering(path, catalog);
         forms_at(root, path).into_iter().any(is_inline_form)
     }
 }
