@@ -163,6 +163,12 @@ impl Ledger {
         }
     }
 
+    fn advance_watermark(&mut self, watermark: EventTime, sent: SimTime) {
+        if self.watermarks.last().is_none_or(|(last, _)| *last < watermark) {
+            self.watermarks.push((watermark, sent));
+        }
+    }
+
     /// When the input that closes a row's window was sent, if it was.
     pub(super) fn closed(&self, (_, last): Row) -> Option<SimTime> {
         let index = self.watermarks.partition_point(|(watermark, _)| *watermark <= last);
@@ -194,9 +200,7 @@ impl Ghost<Event> for Ledger {
                 own.for_each(|record| record.fail(note.at));
             }
             Event::InputSent { id, partition, rows, watermark } => {
-                if self.watermarks.last().is_none_or(|(last, _)| last < watermark) {
-                    self.watermarks.push((*watermark, note.at));
-                }
+                self.advance_watermark(*watermark, note.at);
                 let items =
                     rows.iter().map(|row| ItemEntry { row: *row, ..Default::default() }).collect();
                 let record = RecordEntry {
