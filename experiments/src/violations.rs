@@ -69,6 +69,7 @@ fn violation(
         writeln!(out, "  source:   {}", violation.citation)?;
     }
     let place = match violation.nodes.as_slice() {
+        [] if violation.kind == ViolationKind::Expectation => " (checked at the end)".to_owned(),
         [] => String::new(),
         nodes => format!(" on {}", nodes.join(", ")),
     };
