@@ -141,3 +141,21 @@ fn an_outage_that_outlasts_the_workload_is_undecided() {
     assert_eq!(idle.expectations[0].measured, "nothing was called after the fault at 5s");
     assert!(idle.headline().contains("a fault began after the last operation"));
 }
+
+#[test]
+fn a_slowly_growing_queue_is_an_overload() {
+    let is_overloaded = |rate| of_text(POOL, &[rate]).headline().contains("overloaded");
+    assert_eq!(["workload.rate=39/s", "workload.rate=44/s"].map(is_overloaded), [false, true]);
+}
+
+#[test]
+fn a_job_that_never_kept_up_is_overloaded() {
+    let is_overloaded = |cost| {
+        let text = format!(
+            "protocol = 'dataflow'\nduration = '20s'\n[dataflow.operators]\nin.source.every = '20ms'\n\
+             out = {{ from = ['in'], sink = 'plain', cost = '{cost}' }}"
+        );
+        of_text(&text, &[]).headline().contains("behind its input")
+    };
+    assert_eq!(["19ms", "25ms"].map(is_overloaded), [false, true]);
+}

@@ -25,6 +25,13 @@ fn lost_per_mille(rows: &[Row], end: SimTime) -> u64 {
     lost * 1000 / rows.len().max(1) as u64
 }
 
+/// The mean time that operations had waited by `end`, in nanoseconds.
+fn mean_wait(rows: &[Row], end: SimTime) -> u64 {
+    let wait =
+        |row: &Row| if row.status == Status::Open { end.since(row.called) } else { row.latency() };
+    rows.iter().map(|row| wait(row).0 / rows.len() as u64).sum()
+}
+
 impl OperationLog {
     /// The operations that were called in a window, and that failed, timed out, or succeeded only
     /// after the window. Each comes with the time that it waited in the window, which is a lower
@@ -61,13 +68,15 @@ impl OperationLog {
         let at_the_end = lost_per_mille(last, end);
         let is_collapse =
             is_calm && at_the_end >= 250 && at_the_end > 4 * lost_per_mille(first, end);
-        if lost < NOTABLE || !(is_collapse || lost * 10 > counts.called) {
+        let failed = counts.failed + self.abandoned();
+        let is_overloaded = failed * 2 < lost && calm_since.is_some() && self.is_backlogged(end);
+        let is_growing =
+            || is_overloaded && is_calm && mean_wait(last, end) / 3 > mean_wait(first, end);
+        if lost < NOTABLE || !(is_collapse || lost * 10 > counts.called || is_growing()) {
             return None;
         }
-        let failed = counts.failed + self.abandoned();
         let pending = counts.unknown - self.abandoned();
-        let (text, count) = if failed * 2 < lost && calm_since.is_some() && self.is_backlogged(end)
-        {
+        let (text, count) = if is_overloaded {
             ("overloaded; operations still queued at the end", pending)
         } else if failed * 2 < lost {
             ("operations still pending at the end", pending)

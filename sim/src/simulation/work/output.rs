@@ -65,6 +65,15 @@ fn twice_the_median(batches: &[Batch]) -> Span {
     Span(latencies.get(latencies.len() / 2).map_or(0, |median| median.saturating_mul(2)))
 }
 
+/// Whether the highest latency grew throughout a period, which then has no normal latency.
+fn is_falling_behind(log: &OutputLog, period: Period, commit_interval: Span) -> bool {
+    let quarter = length(period).0 / 4;
+    let at = |number: u64| period.0.after(Span(quarter * number));
+    let highest = [0, 1, 2, 3].map(|number| log.highest_latency((at(number), at(number + 1))).0);
+    highest.is_sorted_by(|earlier, later| earlier.saturating_add(quarter / 50) < *later)
+        && highest[3] - highest[1] > commit_interval.max(IN_TRANSIT).0
+}
+
 impl<'a> dyn Engine<'a> + '_ {
     /// Measures the output, if the protocol has declared one.
     pub(crate) fn measure_output(&self, run: &mut Assessment) -> Option<MeasuredOutput> {
@@ -104,8 +113,12 @@ impl<'a> dyn Engine<'a> + '_ {
         };
         let usual = normal.max(commit_interval).0.saturating_add(IN_TRANSIT.0);
         let backlog = Some(lag.max(open.unwrap_or_default())).filter(|age| age.0 > usual);
-        if backlog.is_some() && reader.is_none() && run.job.is_none() {
-            run.warn("the output was behind its input at the end");
+        if reader.is_none() && run.job.is_none() {
+            if backlog.is_some() {
+                run.warn("the output was behind its input at the end");
+            } else if is_falling_behind(log, (first, end), commit_interval) {
+                run.warn("overloaded; the output fell further and further behind its input");
+            }
         }
         let is_drained = open.is_none() && open_partitions.is_empty() && undelivered.is_empty();
         let last = log

@@ -62,6 +62,10 @@ impl OutputLog {
         &self.batches[index(from)..index(to.max(from))]
     }
 
+    pub(super) fn highest_latency(&self, window: Period) -> Span {
+        self.within(window).iter().map(|batch| batch.most).max().unwrap_or_default()
+    }
+
     pub(super) fn count(&self, window: Period) -> u64 {
         self.within(window).iter().map(|batch| u64::from(batch.count)).sum()
     }
