@@ -247,7 +247,7 @@ fn a_collapse_does_not_count_as_a_recovery() {
 #[ignore = "full tier"]
 fn a_recovery_must_be_observed() {
     let text = case!("kafka-partition-stays-down");
-    shows(text, &[], Inconclusive, "failures lasted until the end");
+    shows(text, &[], Inconclusive, "the backlog lasted until the end");
     output(text, &["duration=30s"], Fail);
     let failover = ["kafka.broker.default.replication.factor=3", "duration=40s"];
     passes_cleanly(text, &[failover[0], failover[1], "expect=[{recovered_within=\"20s\"}]"]);

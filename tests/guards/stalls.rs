@@ -93,7 +93,11 @@ fn recovery_includes_draining_a_backlog() {
     assert!(measured.ends_with("waited over 1s"), "{measured}");
     let (holds, measured) = pool(&[fault, bounds, "duration=13s"]);
     assert_eq!(holds, [None, None], "{measured}");
-    assert_eq!(pool(&[fault, bounds, "workload.stop=8s"]).0, [Some(true); 2]);
+    for stop in ["workload.stop=6s", "workload.stop=8s"] {
+        assert_eq!(pool(&[fault, bounds, stop]).0, [Some(true); 2]);
+    }
+    let lasting = fault.replace(']', ", { at = '3s', slow = { nodes = 'n1', step = '1us' } }]");
+    assert_eq!(pool(&[&lasting, bounds]).0, [Some(false), Some(true)]);
 }
 
 #[test]
@@ -113,6 +117,7 @@ fn a_small_share_of_lasting_failures_is_no_recovery() {
         pool(&["cluster.backends=12", "workload.rate=60/s", client, bound, fault]).0
     };
     assert_eq!(set("fault=[{ at = '10s', crash = 'n1' }]"), [Some(false)]);
+    assert_eq!(set("fault=[{ at = '300ms', crash = 'n1' }]"), [None], "the baseline is too short");
     assert_eq!(set("fault=[{ at = '10s', crash = 'n1', restart_after = '3s' }]"), [Some(true)]);
 }
 
@@ -158,4 +163,39 @@ fn a_job_that_never_kept_up_is_overloaded() {
         of_text(&text, &[]).headline().contains("behind its input")
     };
     assert_eq!(["19ms", "25ms"].map(is_overloaded), [false, true]);
+}
+
+#[test]
+fn a_short_backlog_that_never_drains_is_in_the_headline() {
+    let warns = |rate| {
+        let fault = "fault=[{ at = '3s', for = '600ms', freeze = 'backends' }]";
+        let head = of_text(POOL, &[rate, fault, "expect=[{ recovered_within = '5s' }]"]);
+        head.headline().contains("latency stayed raised")
+    };
+    assert_eq!(["workload.rate=30/s", "workload.rate=40/s"].map(warns), [false, true]);
+}
+
+#[test]
+fn stalled_users_leave_a_latency_bound_undecided() {
+    let set = ["workload={ users = 2, think = '0s' }", "expect=[{ p95_at_most = '1s' }]"];
+    assert_eq!(pool(&set).0, [Some(true)]);
+    assert_eq!(pool(&[set[0], set[1], "fault=[{ at = '5s', freeze = 'backends' }]"]).0, [None]);
+}
+
+#[test]
+fn progress_allows_an_ordinary_wait_but_no_unseen_outage() {
+    let progress = "expect=[{ progress = true }]";
+    let slow = ["workload.rate=15/m", "load-balancing.service_time=3s", "duration=30s", progress];
+    assert_eq!(pool(&slow).0, [Some(true)]);
+    let late = "fault=[{ at = '5s', crash = 'backends' }]";
+    assert_eq!(pool(&["workload.stop=4s", late, progress]).0, [None]);
+}
+
+#[test]
+fn a_success_before_a_stall_or_a_growing_queue_is_no_recovery() {
+    let bound = "expect=[{ recovered_within = '1s' }]";
+    let users = "workload={ users = 2, think = '10ms' }";
+    assert_eq!(pool(&[bound, users, "fault=[{ at = '5s', freeze = 'n1' }]"]).0, [Some(false)]);
+    let slow = "fault=[{ at = '5s', slow = { nodes = 'n1', step = '75ms' } }]";
+    assert_eq!(pool(&[bound, slow]).0, [None]);
 }

@@ -13,7 +13,7 @@ use crate::catalog::ENGINE_METRICS;
 use crate::check::Verdict;
 use crate::invariant::Evidence;
 use crate::metrics::time_unit;
-use crate::plan::{Expect, Expectation};
+use crate::plan::{Expect, Expectation, Load};
 use crate::protocol::NodeId;
 use crate::random::Probability;
 use crate::record::{Measured, Violation};
@@ -119,7 +119,15 @@ impl<'a> dyn Engine<'a> + '_ {
                 return self.metric(name, [*min, *max], as_duration, &results.assessment);
             }
             Expect::LatencyAtMost { one_in, bound } => {
-                self.latency_at_most(window, *one_in, *bound)
+                let found = self.latency_at_most(window, *one_in, *bound);
+                match self.closed_loop_stall(window, *one_in, results) {
+                    Some(stall) if stall > *bound && found.holds == Some(true) => {
+                        let reason =
+                            format!("{}, but the users were stalled for {stall}", found.measured);
+                        Finding::undecided(&reason, found.evidence)
+                    }
+                    _ => found,
+                }
             }
             Expect::LatencyAtLeast { one_in, bound } => {
                 self.latency_at_least(window, *one_in, *bound)
@@ -131,7 +139,7 @@ impl<'a> dyn Engine<'a> + '_ {
             ),
             Expect::ErrorRateAtMost(most) => self.error_rate(window, *most),
             Expect::UnavailableAtMost(most) => self.unavailable_at_most(window, *most, results),
-            Expect::RecoveredWithin(most) => self.recovered(*most),
+            Expect::RecoveredWithin(most) => self.recovered(*most, results.stall.as_ref()),
         };
         match of_operations.holds {
             Some(true) if operation_log.counts().ok == 0 => {
@@ -211,6 +219,14 @@ impl<'a> dyn Engine<'a> + '_ {
             }
             (_, Some(status)) => Finding::new(status.describe(), true, job),
             _ if counts.called > 0 && counts.ok == 0 => Finding::unexamined(NO_SUCCESS, "replies"),
+            _ if self.fault_after_operations(results).is_some()
+                && self.missing_quorum(&[]).is_some() =>
+            {
+                Finding::undecided(
+                    "nothing was called after a fault that stopped the service",
+                    called,
+                )
+            }
             _ => match results.assessment.why_unchecked("progress") {
                 Some(reason) => Finding::unexamined(reason, "operations"),
                 None => Finding::new("no operation is stalled", true, called),
@@ -385,6 +401,16 @@ impl<'a> dyn Engine<'a> + '_ {
             return Finding::undecided(&reason, evidence);
         }
         Finding::new(&format_against(span, bound), span <= bound, evidence)
+    }
+
+    /// The length of a final stall that took more than one in `one_in` of a window. Closed-loop users
+    /// make no calls meanwhile, so the percentile omits it (coordinated omission).
+    fn closed_loop_stall(&self, window: Window, one_in: u64, results: &Results) -> Option<Span> {
+        let Load::Closed { .. } = self.plan().workload.as_ref()?.load else { return None };
+        let since = results.stall.as_ref().filter(|stall| !stall.is_partial)?.since;
+        let until_end = |from: SimTime| window.1.min(self.now()).0.saturating_sub(from.0);
+        let stall = until_end(since.max(window.0));
+        (stall > until_end(window.0) / one_in).then_some(Span(stall))
     }
 
     /// Whether the scenario has an error rate expectation that covers the whole window.

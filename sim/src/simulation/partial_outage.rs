@@ -259,8 +259,9 @@ impl<'a> dyn Engine<'a> + '_ {
     }
 
     /// The group that recovered last. A group is unavailable from the last fault to its first
-    /// success, for as long as its operations fail or wait longer than `slow`.
-    pub(super) fn latest_recovery(&self, slow: Span) -> Option<LateRecovery> {
+    /// success, for as long as its operations fail or wait longer than `slow`. Calls until
+    /// `general` belong to the recovery of the whole service, and single out no group.
+    pub(super) fn latest_recovery(&self, slow: Span, general: SimTime) -> Option<LateRecovery> {
         let env = self.env();
         let (log, healed) = (&env.operation_log, env.last_fault_end);
         let end = |row: &Row| if row.status == Status::Open { env.now } else { row.ended };
@@ -288,6 +289,8 @@ impl<'a> dyn Engine<'a> + '_ {
                 if is_bad(row) && index < groups_of(row).len() && !state.is_served(row.called) {
                     is_in_streak |= state.streak > 0;
                     state.streak += 1;
+                    state.is_apart |= row.called > general || row.status == Status::Open;
+                    state.has_unserved |= row.status != Status::Ok;
                     state.is_blocked |= row.called < healed;
                     state.until = state.until.max(if is_slow(row) { end(row) } else { row.called });
                 } else if self.is_calm(row) {
@@ -304,12 +307,14 @@ impl<'a> dyn Engine<'a> + '_ {
         let is_unlikely = |state: &Recovering| {
             let rate = usual.estimate().max(state.usual.bad as f64 / state.usual.all.max(1) as f64);
             let probability = streak_probability(rate, state.streak) * groups.len() as f64;
-            state.streak > 1 && probability < SUSPICIOUS
+            state.is_apart && state.streak > 1 && probability < SUSPICIOUS
         };
         let late = groups.iter().filter(|(_, state)| state.is_blocked || is_unlikely(state));
         let (group, state) =
             late.max_by_key(|(_, state)| (state.unavailable_until(), state.streak))?;
-        let is_ongoing = state.success.is_none() && self.is_still_tried((healed, state.until));
+        let is_ongoing = state.success.is_none()
+            && state.has_unserved
+            && self.is_still_tried((healed, state.until));
         Some(LateRecovery { group: *group, until: state.unavailable_until(), is_ongoing })
     }
 }
@@ -323,6 +328,10 @@ struct Recovering {
     until: SimTime,
     /// Whether one of them was already pending when the fault ended.
     is_blocked: bool,
+    /// Whether one of them failed or is still pending.
+    has_unserved: bool,
+    /// Whether one of them is pending, or was called after the service as a whole had recovered.
+    is_apart: bool,
     /// The group's operations at other times without a fault.
     usual: Rate,
 }

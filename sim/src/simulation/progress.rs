@@ -3,7 +3,7 @@
 use std::mem::discriminant;
 
 use super::engine::Engine;
-use super::operation_log::{ALL_TIME, Row};
+use super::operation_log::{ALL_TIME, Row, nearest_rank};
 use super::partial_outage::PartialOutage;
 use super::transport::Transport;
 use crate::assessment::Assessment;
@@ -140,6 +140,16 @@ impl<'a> dyn Engine<'a> + '_ {
                 .is_some_and(|first| env.now.since(first.called) >= DEADLINE)
     }
 
+    /// A wait that is no sign of a stall: the median latency before the first fault, with a margin.
+    fn ordinary_wait(&self) -> Span {
+        let first_fault = self.env().bands.first().map_or(ALL_TIME.1, |band| SimTime(band.from_ns));
+        let mut latencies = self.env().operation_log.latencies((SimTime::ZERO, first_fault));
+        latencies.sort_unstable();
+        let median =
+            nearest_rank(&latencies, 2).filter(|_| latencies.len() >= FAILURES).unwrap_or(0);
+        DEADLINE.min(Span(median.saturating_add(median / 2)))
+    }
+
     /// Checks the operations that are pending at the end.
     fn waiting(&self) -> Option<Stall> {
         let env = self.env();
@@ -147,7 +157,7 @@ impl<'a> dyn Engine<'a> + '_ {
         let waiting_since = open.next()?.called;
         let (last_success, _) = env.operation_log.last_successes();
         let since = waiting_since.max(last_success);
-        if env.now.since(since) < UNANSWERED {
+        if env.now.since(since) < UNANSWERED || env.now.since(since) < self.ordinary_wait() {
             return None;
         }
         // Earlier operations of the same outage may have timed out, so the outage can begin before

@@ -4,7 +4,7 @@ use super::engine::Engine;
 use super::expectations::{Finding, format_against, operations};
 use super::failures::NOTABLE;
 use super::operation_log::{ALL_TIME, OperationLog, Row, Status, nearest_rank};
-use super::progress::UNANSWERED;
+use super::progress::{DEADLINE, Progress, Stall, UNANSWERED};
 use crate::time::{SimTime, Span};
 
 /// A service has not recovered if it has more than this many failures beyond the tolerated share.
@@ -121,31 +121,81 @@ impl OperationLog {
         })
     }
 
-    /// Qualifies a recovery after which operations are much slower, or fail more often, than before
-    /// `first_fault`.
-    fn lasting_damage(&self, first_fault: SimTime, recovered: SimTime) -> Option<String> {
-        let summary = |(from, to)| {
-            let rows = self.rows.iter().filter(|row| from <= row.called && row.ended < to);
-            let ended: Vec<&Row> = rows.filter(|row| row.status != Status::Open).collect();
-            let mut latencies: Vec<u64> = ended.iter().map(|row| row.latency().0).collect();
+    /// Compares the later half of the calls since `healed` with those before `first_fault`.
+    fn lasting_damage(&self, first_fault: SimTime, healed: SimTime) -> Option<Damage> {
+        let summary = |rows: &[Row], until: SimTime| {
+            let ended = rows.iter().filter(|row| row.status != Status::Open && row.ended < until);
+            let mut latencies: Vec<u64> = ended.clone().map(|row| row.latency().0).collect();
             latencies.sort_unstable();
-            let failed = ended.iter().filter(|row| row.has_failed()).count();
-            let p90 = nearest_rank(&latencies, 10).filter(|_| ended.len() as u64 >= NOTABLE)?;
-            Some((Span(p90), 100 * failed / ended.len()))
+            let (failed, all) =
+                (ended.filter(|row| row.has_failed()).count() as u64, latencies.len() as u64);
+            (failed, all, nearest_rank(&latencies, 10).filter(|_| all >= NOTABLE).map(Span))
         };
-        let (before, after) =
-            (summary((SimTime::ZERO, first_fault))?, summary((recovered, ALL_TIME.1))?);
-        if after.1 > 2 * before.1 + 1 {
-            return Some(format!(", but {}% still fail ({}% before)", after.1, before.1));
+        let (usual, earlier, before) = summary(&self.rows, first_fault);
+        let after = self.called_since(healed);
+        let late = &after[after.len() / 2..];
+        let (failed, all, p90) = summary(late, ALL_TIME.1);
+        let persists = late[late.len() / 2..].iter().any(Row::has_failed);
+        if persists && failed > EXCESS && failed * earlier.max(1) > 4 * usual * all {
+            return Some(Damage::Failures { after: [failed, all], before: [usual, earlier] });
         }
-        (after.0.0 / 3 > before.0.0)
-            .then(|| format!(", but p90 is still {} ({} before)", after.0, before.0))
+        let (after, before) = (p90?.min(summary(&late[late.len() / 2..], ALL_TIME.1).2?), before?);
+        (after.0 / 3 > before.0).then_some(Damage::Latency { after, before })
+    }
+}
+
+/// What stayed worse after a recovery.
+enum Damage {
+    /// The numbers of failed operations and of all.
+    Failures { after: [u64; 2], before: [u64; 2] },
+    /// The 90th percentile.
+    Latency { after: Span, before: Span },
+}
+
+impl Damage {
+    fn is_serious(&self, limit: Span) -> bool {
+        !matches!(self, Damage::Latency { after, .. } if *after <= limit)
+    }
+
+    fn describe(&self) -> String {
+        match self {
+            Damage::Failures { after: [failed, all], before: [usual, earlier] } => {
+                format!(", but {failed} of the last {all} failed ({usual} of {earlier} before)")
+            }
+            Damage::Latency { after, before } => {
+                format!(", but p90 is still {after} ({before} before)")
+            }
+        }
     }
 }
 
 impl<'a> dyn Engine<'a> + '_ {
-    /// Checks `recovered_within`. The measured time does not depend on the bound.
-    pub(super) fn recovered(&self, most: Span) -> Finding {
+    /// The warning for a recovery whose bound holds although latency is still raised.
+    pub(super) fn recovery_warning(&self) -> Option<&'static str> {
+        let env = self.env();
+        let first_fault = SimTime(env.bands.first()?.from_ns);
+        let damage = env.operation_log.lasting_damage(first_fault, env.last_fault_end)?;
+        matches!(damage, Damage::Latency { .. })
+            .then_some("latency stayed raised after the last fault")
+    }
+
+    /// Checks `recovered_within`. A few successes before a lasting stall are no recovery.
+    pub(super) fn recovered(&self, most: Span, stall: Option<&Stall>) -> Finding {
+        let found = self.first_recovery(most);
+        match stall.filter(|_| found.holds == Some(true)) {
+            Some(Stall {
+                progress: Progress::Excused(why) | Progress::Stuck(why), since, ..
+            }) => {
+                let lasted = self.now().since(self.env().last_fault_end.max(*since));
+                let holds = (lasted > most.max(DEADLINE)).then_some(false);
+                Finding { measured: why.clone(), holds, ..found }
+            }
+            _ => found,
+        }
+    }
+
+    /// The time of a completed recovery does not depend on the bound.
+    fn first_recovery(&self, most: Span) -> Finding {
         let env = self.env();
         let (log, healed) = (&env.operation_log, env.last_fault_end);
         let Some(first_fault) = env.bands.first().map(|band| SimTime(band.from_ns)) else {
@@ -155,13 +205,19 @@ impl<'a> dyn Engine<'a> + '_ {
         let baseline = Baseline::of(log, first_fault);
         let limit = baseline.slow.max(UNANSWERED);
         // Under a lasting fault, a higher latency can be the new normal.
-        let has_healed = !self.has_lasting_fault();
+        let after = log.called_since(healed);
+        let latest = after
+            .iter()
+            .rev()
+            .filter(|row| row.status == Status::Ok)
+            .take(after.len().div_ceil(10));
+        let normal = latest.map(Row::latency).max().filter(|_| self.has_lasting_fault());
         let is_bad = |row: &Row| match row.status {
-            Status::Ok => has_healed && row.latency() > limit,
+            Status::Ok => row.latency() > limit && Some(Span(row.latency().0 / 2)) > normal,
             Status::Open => env.now.since(row.called) >= limit,
             Status::Failed | Status::Unknown => true,
         };
-        let aftermath = Aftermath::of(log.called_since(healed), baseline.tolerated, is_bad);
+        let aftermath = Aftermath::of(after, baseline.tolerated, is_bad);
         let drained = aftermath.drained().filter(|_| !aftermath.is_confirmed());
         let is_over = aftermath.is_confirmed() || drained.is_some();
         let bad_until = drained.or(aftermath.rows.last().map(|row| row.called)).unwrap_or(healed);
@@ -178,9 +234,9 @@ impl<'a> dyn Engine<'a> + '_ {
             return Finding::new(&measured, false, evidence);
         };
         let mut part = None;
-        if let Some(late) = self.latest_recovery(baseline.slow) {
+        if let Some(late) = self.latest_recovery(baseline.slow, bad_until) {
             let (time, group) = (late.until.since(healed), self.describe_group(late.group));
-            if late.is_ongoing && (is_over || time > span) {
+            if late.is_ongoing && (is_over || (span <= most && time > most)) {
                 let (span, time) = (time.max(span), format_against(time.max(span), most));
                 let measured = format!("at least {time}: {group} did not succeed again");
                 return Finding { measured, holds: (span > most).then_some(false), evidence };
@@ -197,7 +253,11 @@ impl<'a> dyn Engine<'a> + '_ {
             measured += &format!(", for {group}");
         }
         if is_over && span <= most {
-            measured.extend(log.lasting_damage(first_fault, healed.after(most)));
+            let damage = log.lasting_damage(first_fault, healed.after(span));
+            measured.extend(damage.as_ref().map(Damage::describe));
+            if damage.is_some_and(|damage| damage.is_serious(limit)) && self.has_lasting_fault() {
+                return Finding::undecided(&measured, evidence);
+            }
         } else if !aftermath.rows.is_empty() {
             measured += &aftermath.describe(limit);
         }

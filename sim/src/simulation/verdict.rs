@@ -207,6 +207,14 @@ impl<'a> dyn Engine<'a> + '_ {
             expectations.any(|it| matches!(it.expect, Expect::Metric { .. } | Expect::Holds(_)));
         let is_unseen = !checks_state && self.fault_after_operations(results).is_some();
         let run = &mut results.assessment;
+        let mut checked = self.plan().expectations.iter().zip(findings);
+        if checked.any(|(it, found)| {
+            matches!(it.expect, Expect::RecoveredWithin(_)) && found.holds == Some(true)
+        }) {
+            self.recovery_warning()
+                .into_iter()
+                .for_each(|text| run.warn_as(WarningKind::Fault, text));
+        }
         if is_unseen && self.env().workload.is_some() {
             run.warn_as(WarningKind::Coverage, "a fault began after the last operation");
         }

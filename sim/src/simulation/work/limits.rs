@@ -91,7 +91,7 @@ impl<'a> dyn Engine<'a> + '_ {
                     return Some(violated("never: the job failed"));
                 }
                 let finding = self.output_recovered(results.output.as_ref()?, most);
-                let calls = self.recovered(most);
+                let calls = self.recovered(most, results.stall.as_ref());
                 let measured =
                     format!("{} for consumers; {} for callers", finding.measured, calls.measured);
                 (!finding.holds? || calls.holds?).then_some(Finding { measured, ..finding })
