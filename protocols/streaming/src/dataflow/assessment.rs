@@ -27,7 +27,7 @@ pub(super) fn assess(config: &Config, run: &mut Assessment) {
     };
     let is_unbounded = status == JobStatus::Unfinished && graph.operators.iter().any(is_endless);
     if !is_unbounded {
-        run.job(status);
+        report_job(config, status, run);
     }
     run.output().distinct =
         (run.metric("results") - run.metric("results_replayed")).max(0).unsigned_abs();
@@ -72,7 +72,7 @@ pub(super) fn assess(config: &Config, run: &mut Assessment) {
         run.output().has_loss = run.metric("transactions_timed_out") > 0;
         run.unchecked(
             &COMPARED,
-            "results are checked when the job ends, and a source is unbounded",
+            "results are checked when the job ends, and a source is unbounded; set its `records`",
         );
     } else if status != JobStatus::Finished {
         run.unchecked(&COMPARED, status.describe());
@@ -148,6 +148,15 @@ fn unread_age(graph: &Graph, read: u64, now: Span) -> Span {
         total
     };
     Span(now.0 - first_below(now.0, &|time| written_by(time) > read))
+}
+
+/// Reports the job's status, and how to let a job restart that by default does not.
+fn report_job(config: &Config, status: JobStatus, run: &mut Assessment) {
+    run.job(status);
+    let never_restarts = config.restart.is_none() && config.checkpoint_interval().is_none();
+    if status == JobStatus::Failed && never_restarts {
+        run.warn("it restarts only with `dataflow.checkpointing.interval` or `dataflow.restart`");
+    }
 }
 
 /// Binary search: returns the first number below `limit` that satisfies a monotonic predicate, or
