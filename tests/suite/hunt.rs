@@ -13,7 +13,7 @@ use serde_json::Value;
 use crate::suite::support::{plan_of, root};
 
 /// The planted bugs that `rehearsal hunt` does not detect.
-const NOT_FOUND: [&str; 3] = ["old-acceptance-counted", "timeout-drawn-once", "vote-keeps-timer"];
+const NOT_FOUND: [&str; 2] = ["timeout-drawn-once", "vote-keeps-timer"];
 
 /// Reads the table that `rehearsal hunt --out docs/reference` writes, keyed by bug.
 fn rows() -> BTreeMap<String, Value> {

@@ -4,6 +4,7 @@
 use rehearsal_protocols_common::limits;
 use rehearsal_protocols_common::quorum::Quorums;
 use rehearsal_protocols_common::retry::log_uniform;
+use rehearsal_sim::extension::{ConfigExtension, Extension};
 use rehearsal_sim::protocol::{self, ConfigDiagnostic};
 use rehearsal_sim::random::Stream;
 use rehearsal_sim::time::{Span, SpanRange};
@@ -72,7 +73,25 @@ impl Default for Config {
     }
 }
 
+/// The settings that the released [`Config`] lacks.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Batching {
+    /// Whether requests wait and form a batch while `max_in_flight / max_batch` batches are in
+    /// flight. Otherwise the leader proposes each request at once. Default true.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) batching: Option<bool>,
+}
+
+impl ConfigExtension for Batching {
+    type Base = Config;
+}
+
 impl protocol::Config for Config {
+    fn extension() -> Option<Extension<Config>> {
+        Some(Extension::of::<Batching>())
+    }
+
     fn review(&self, round_trip: Span) -> Vec<ConfigDiagnostic> {
         let mut remarks = self.zero_settings();
         let mut remark = |is_error, key, message: String, help: &str| {

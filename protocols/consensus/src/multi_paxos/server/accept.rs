@@ -7,9 +7,11 @@
 //!   n3         ..............*.............x ..............*......
 //! ```
 //!
-//! The leader sends each value immediately, without waiting for earlier slots. Values can therefore
-//! be chosen in any order, but they are applied in slot order. `catch_up.rs` retransmits lost
-//! messages.
+//! The leader does not wait for earlier slots. Values can therefore be chosen in any order, but they
+//! are applied in slot order. `catch_up.rs` retransmits lost messages.
+//!
+//! At most `max_in_flight / max_batch` batches are in flight. An idle leader sends each value at
+//! once, and a busy one collects the requests that arrive until a batch is applied.
 
 use std::collections::VecDeque;
 
@@ -23,6 +25,7 @@ use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::view::View;
 
 use super::{RoleState, Server, peers, quorums};
+use crate::multi_paxos::config::Batching;
 use crate::multi_paxos::log::{Proposal, Value, Values};
 use crate::multi_paxos::{Bug, Fx, Message, Record, Role, Timer, probes};
 
@@ -42,8 +45,10 @@ pub(super) struct Leader<M: Machine> {
     /// For each session, the sequence number of its request that is proposed or queued but not
     /// applied yet. A retry of that request is not proposed again.
     pub(super) pending: SortedMap<Session, u64>,
-    /// The requests that wait because `max_in_flight` slots are already proposed but not applied.
+    /// The requests that wait because too many slots or batches are proposed but not applied.
     queue: VecDeque<Request<M>>,
+    /// The last slot of each batch of requests that is in flight.
+    batches: Vec<u64>,
 }
 
 /// The acceptances of a slot that has not been applied yet.
@@ -75,6 +80,7 @@ impl<M: Machine> Leader<M> {
             at_last_heartbeat: (0, 0),
             pending: SortedMap::new(),
             queue: VecDeque::new(),
+            batches: Vec::new(),
         }
     }
 
@@ -87,7 +93,7 @@ impl<M: Machine> Leader<M> {
 }
 
 impl<M: Machine> Server<M> {
-    /// Proposes a request in the next slot, or queues it if `max_in_flight` slots are open.
+    /// Proposes a request in the next slot, or queues it if the window is full.
     pub(super) fn submit(&mut self, request: Request<M>, fx: &mut Fx<'_, M>) {
         let RoleState::Leader(leader) = &mut self.role else { return };
         leader.pending.insert(request.session, request.serial);
@@ -98,22 +104,29 @@ impl<M: Machine> Server<M> {
         self.propose_queued(fx);
     }
 
-    /// Proposes queued requests until `max_in_flight` slots are open.
+    /// Proposes as many queued requests as the window allows.
     fn propose_queued(&mut self, fx: &mut Fx<'_, M>) {
-        let (mut first, mut last) = (None, 0);
-        while let RoleState::Leader(leader) = &mut self.role
-            && leader.open.len() < fx.config().max_in_flight as usize
-            && let Some(request) = leader.queue.pop_front()
-        {
-            last = leader.next_slot;
-            leader.next_slot += 1;
-            first.get_or_insert(last);
+        let RoleState::Leader(leader) = &mut self.role else { return };
+        let (window, size) = (fx.config().max_in_flight as usize, fx.config().max_batch as usize);
+        let is_batching =
+            fx.config_extension::<Batching>().and_then(|it| it.batching) != Some(false);
+        let mut count = leader.queue.len().min(window.saturating_sub(leader.open.len()));
+        let first = leader.next_slot;
+        if is_batching {
+            leader.batches.retain(|last| *last > self.commit);
+            count = count.min((window.div_ceil(size) - leader.batches.len()).saturating_mul(size));
+            let ends = (1..=count.div_ceil(size)).map(|batch| count.min(batch * size));
+            leader.batches.extend(ends.map(|end| first + end as u64 - 1));
+        }
+        if count == 0 {
+            return;
+        }
+        leader.next_slot += count as u64;
+        for (slot, request) in (first..).zip(Vec::from_iter(leader.queue.drain(..count))) {
             fx.count("entries_appended", 1);
-            self.propose(last, Value::Request(request), fx);
+            self.propose(slot, Value::Request(request), fx);
         }
-        if let Some(first) = first {
-            self.broadcast_accept(first, last, fx);
-        }
+        self.broadcast_accept(first, first + count as u64 - 1, fx);
     }
 
     /// Opens `slot` with `value`, and accepts the proposal locally. The leader counts its own
