@@ -77,6 +77,9 @@ pub mod script;
 #[cfg(feature = "full")]
 #[doc(hidden)]
 pub mod compare;
+#[cfg(feature = "full")]
+#[doc(hidden)]
+pub mod curve;
 #[doc(hidden)]
 pub mod determinism;
 #[doc(hidden)]

@@ -22,6 +22,8 @@ mod chart;
 pub mod comparison;
 #[doc(hidden)]
 pub mod course;
+#[doc(hidden)]
+pub mod curve;
 pub mod distribution;
 pub mod export;
 mod format;

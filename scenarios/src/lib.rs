@@ -19,6 +19,9 @@
 mod aliases;
 mod arrivals_csv;
 mod conditional;
+#[cfg(feature = "full")]
+#[doc(hidden)]
+pub mod constant_load;
 #[doc(hidden)]
 pub mod control;
 #[cfg(feature = "full")]

@@ -152,6 +152,7 @@ pub(crate) fn map_reply<A, B>(outcome: Outcome<A>, convert: impl FnOnce(A) -> B)
 /// An update to the report data of a component other than a node, such as a pipeline stage.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum SeriesUpdate {
+    Busy(Span),
     Sum {
         name: &'static str,
         by: u64,
@@ -482,6 +483,12 @@ impl<'a, P: Protocol> Effects<'a, P> {
         let (least, most) = ages.into_inner();
         let told = SeriesUpdate::Spread { name: "latency_ns", partition, count, least, most };
         self.record(Effect::Tell { of: of.clone(), told }, false);
+    }
+    /// Reports that a task of this node, which times its own work, is busy for a while. Not a stable
+    /// API.
+    #[doc(hidden)]
+    pub fn busy(&mut self, task: &Arc<str>, time: Span) {
+        self.record(Effect::Tell { of: task.clone(), told: SeriesUpdate::Busy(time) }, false);
     }
     /// Starts or ends an interval, such as a recovery, that is shaded across all plots. `name`
     /// labels the lane and `of` labels the interval.

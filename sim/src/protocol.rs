@@ -360,6 +360,10 @@ pub trait Protocol: Sized + Debug + 'static {
     /// The standard names of properties, messages and other items. Not a stable API.
     #[doc(hidden)]
     const VOCABULARY: Vocabulary = Vocabulary::NONE;
+    /// The path of a job's input tables in its settings, where `*` is any key. Such a table has an
+    /// interval `every`, and may have a count `records` or fixed `times`. Not a stable API.
+    #[doc(hidden)]
+    const INPUT_TABLES: &'static [&'static str] = &[];
     /// Whether reordered messages make the protocol slow. If so, `rehearsal new` configures FIFO
     /// links.
     const PREFERS_FIFO: bool = false;

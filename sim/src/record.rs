@@ -10,6 +10,7 @@ mod measured;
 mod metric_values;
 mod narration;
 mod notation;
+mod steady_state;
 mod trace;
 mod work;
 
@@ -31,6 +32,8 @@ pub use measured::TimedViolation;
 pub use narration::{Glossary, NarratedStep, Narration, StageOptions};
 pub use notation::readable;
 pub(crate) use notation::with_names;
+#[doc(hidden)]
+pub use steady_state::SteadyState;
 pub use trace::{
     CallOutcome, CloseReason, ConnectionChange, Detail, DropReason, FaultScope, FaultType,
     FieldChange, NodeFault, Row, RowKind, Trace, TraceRow, UnsyncedWrites, Wait,

@@ -7,6 +7,7 @@ mod check;
 mod compare;
 mod completions;
 mod console;
+mod curve;
 mod debug_build;
 mod exercise;
 mod explore;
@@ -121,6 +122,8 @@ enum Command {
     /// Find the value of a setting at which a criterion starts or stops holding
     #[command(arg = bin::arg())]
     Search(search::Args),
+    /// Find the capacity of a scenario, and plot its latency against its throughput
+    Curve(curve::Args),
     /// Combine the shards of a sweep into the result of the whole sweep
     #[command(arg = bin::arg())]
     Merge(sweep::merge::Args),
@@ -213,6 +216,7 @@ fn dispatch(catalog: &[Entry], command: &Command, before_run: BeforeRun) -> Resu
         Command::Explore(args) => explore::main(catalog, args),
         Command::Shrink(args) => shrink::main(catalog, args),
         Command::Compare(args) => compare::main(catalog, args),
+        Command::Curve(args) => curve::main(catalog, args),
         Command::Search(args) => search::main(catalog, args),
         Command::Hunt(args) => hunt::main(catalog, args),
         Command::Validate(args) => validate::main(catalog, args),

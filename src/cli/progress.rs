@@ -112,6 +112,12 @@ pub(super) fn start(task: Task<'_>) -> Box<dyn Indicator> {
     }
 }
 
+/// Counts the runs of a task whose total is unknown.
+pub(super) fn open_ended(label: String) -> Box<dyn Indicator> {
+    debug_build::note();
+    Box::new(Runs(new_bar(0, "{msg}: {pos} runs").with_message(label)))
+}
+
 /// Formats the progress of a run: `12.4s of 20s simulated, 3s left`.
 fn message(now: SimTime, length: Span, elapsed: Duration) -> String {
     let so_far = u128::from(now.0.max(1));

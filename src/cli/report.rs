@@ -142,13 +142,15 @@ fn contents(found: &Index) -> String {
         .iter()
         .flat_map(|shelf| &shelf.pages)
         .filter_map(|page| page.folder.rsplit(['/', '\\']).next());
-    let matrices = names.filter(|name| name.starts_with("matrix-")).count() as u64;
+    let [matrices, curves] = ["matrix-", "curve-"]
+        .map(|kind| names.clone().filter(|name| name.starts_with(kind)).count() as u64);
     let pages: u64 = all(|shelf| shelf.pages.len());
     let kinds = [
         (all(|shelf| shelf.runs.len()), "run", "runs"),
         (all(|shelf| shelf.sweeps.len()), "sweep", "sweeps"),
         (matrices, "matrix", "matrices"),
-        (pages - matrices, "comparison", "comparisons"),
+        (pages - matrices - curves, "comparison", "comparisons"),
+        (curves, "curve", "curves"),
     ];
     let some = kinds.into_iter().filter(|(count, ..)| *count > 0);
     let counted = some.map(|(count, one, many)| {

@@ -9,6 +9,7 @@ mod check_evidence;
 mod check_inputs;
 mod chrome;
 mod contract;
+mod curve;
 mod custom_catalog;
 mod debug_build;
 mod distribution_files;

@@ -62,6 +62,7 @@ pub fn multi_run_kind(folder: &Path) -> Option<&'static str> {
     let kinds = [
         ("matrix.json", "the results of a matrix"),
         ("compare.json", "a comparison"),
+        ("curve.json", "a capacity curve"),
         ("sweep.json", "a sweep"),
     ];
     kinds.into_iter().find(|(file, _)| folder.join(file).is_file()).map(|(_, kind)| kind)

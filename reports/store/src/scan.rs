@@ -22,8 +22,7 @@ const MAX_FOLDERS: usize = 200_000;
 /// Maximum size of the summary of a sweep, matrix or comparison, in bytes.
 const MAX_SUMMARY: u64 = 64 << 20;
 /// The name prefixes of matrix and comparison folders.
-const PAGE_PREFIXES: [&str; 2] = [MATRIX_PREFIX, "compare-"];
-const MATRIX_PREFIX: &str = "matrix-";
+const PAGE_PREFIXES: [&str; 3] = ["matrix-", "compare-", "curve-"];
 /// The name prefix of sweep folders.
 const SWEEP_PREFIX: &str = "sweep-";
 
@@ -109,9 +108,9 @@ impl Scanner<'_> {
             if listing.has_sweep {
                 self.sweep(folder, listing);
             }
-        } else if PAGE_PREFIXES.iter().any(|start| has_prefix(name, start)) {
+        } else if let Some(kind) = PAGE_PREFIXES.iter().find(|start| has_prefix(name, start)) {
             if listing.has_report {
-                self.page(folder, has_prefix(name, MATRIX_PREFIX));
+                self.page(folder, kind.trim_end_matches('-'));
             }
         } else if listing.has_record || listing.has_summary {
             self.run(folder, listing);
@@ -170,8 +169,8 @@ impl Scanner<'_> {
 
     /// Adds a matrix or comparison page, with details from the JSON summary beside it. The page is
     /// linked even if that summary is missing.
-    fn page(&mut self, folder: &Path, is_matrix: bool) {
-        let file = folder.join(if is_matrix { "matrix.json" } else { "compare.json" });
+    fn page(&mut self, folder: &Path, kind: &str) {
+        let file = folder.join(format!("{kind}.json"));
         let mut page = Page {
             folder: self.name(folder),
             link: self.link(folder, "report.html"),
@@ -180,7 +179,7 @@ impl Scanner<'_> {
         match file.is_file().then(|| read_json(&file)) {
             None => {}
             Some(Err(why)) => self.unreadable(&file, why),
-            Some(Ok(summary)) if is_matrix => matrix(&mut page, &summary),
+            Some(Ok(summary)) if kind != "compare" => matrix(&mut page, &summary),
             Some(Ok(summary)) => candidates(&mut page, &summary),
         }
         self.scenario_of(folder).pages.push(page);
@@ -298,7 +297,7 @@ fn read_json(file: &Path) -> Result<serde_json::Map<String, Value>, String> {
     }
 }
 
-/// Fills in an index entry from `matrix.json`.
+/// Fills in an index entry from `matrix.json` or `curve.json`.
 fn matrix(page: &mut Page, summary: &serde_json::Map<String, Value>) {
     let points: Vec<&Value> =
         summary.get("points").and_then(Value::as_array).into_iter().flatten().collect();
@@ -308,6 +307,9 @@ fn matrix(page: &mut Page, summary: &serde_json::Map<String, Value>) {
     page.seeds = summary.get("seeds").map(seeds).unwrap_or_default();
     if !keys.is_empty() {
         page.what = format!("{}: {}", counted(points.len() as u64, "point"), keys.join(", "));
+    }
+    if let Some(curves) = summary.get("curves").and_then(Value::as_array) {
+        page.what = counted(curves.len() as u64, "capacity curve");
     }
     sum_verdicts(page, &points);
 }

@@ -23,6 +23,7 @@ const QUERY: &str = "rehearsal:layout";
 struct Capabilities {
     aliases: &'static [&'static str],
     vocabulary: Vocabulary,
+    input_tables: &'static [&'static str],
     prefers_fifo: bool,
     metric_definitions: fn() -> MetricDefinitions,
     has_groups: bool,
@@ -43,6 +44,7 @@ pub(super) fn configure<P: Protocol>(table: &Value) -> Result<ErasedConfig, Conf
     Ok(ErasedConfig(Arc::new(Capabilities {
         aliases: P::ALIASES,
         vocabulary: P::VOCABULARY,
+        input_tables: P::INPUT_TABLES,
         prefers_fifo: P::PREFERS_FIFO,
         metric_definitions: MetricDefinitions::of::<P>,
         has_groups: P::Config::NODE_GROUPS.is_some(),
@@ -76,6 +78,11 @@ impl Entry {
     pub fn names_bug(&self, name: &str, bug: &BugInfo) -> bool {
         let names = [Some(bug.slug), bug.id, vocabulary::alias(self.vocabulary().bugs, bug.slug)];
         names.into_iter().flatten().any(|known| vocabulary::is_same_name(known, name))
+    }
+
+    /// See [`Protocol::INPUT_TABLES`].
+    pub fn input_tables(&self) -> &'static [&'static str] {
+        self.capabilities().map_or(&[], |capabilities| capabilities.input_tables)
     }
 
     /// See [`Protocol::PREFERS_FIFO`].

@@ -35,6 +35,9 @@ pub struct Settings {
     /// API.
     #[doc(hidden)]
     pub recovers_later: bool,
+    /// Whether the run reports its [`SteadyState`](crate::record::SteadyState). Not a stable API.
+    #[doc(hidden)]
+    pub measures_steady_state: bool,
 }
 
 /// One operation at a fixed time.

@@ -229,7 +229,7 @@ impl EvidenceWriter<'_> {
         self.put("harness|", module, entry, 0);
     }
 
-    fn put(&mut self, kind: &str, subject: &str, text: &str, count: u64) {
+    pub(super) fn put(&mut self, kind: &str, subject: &str, text: &str, count: u64) {
         let key = [PREFIX, kind, subject, "|", text].concat();
         self.0.insert(key.into(), i64::try_from(count).unwrap_or(i64::MAX));
     }

@@ -131,7 +131,7 @@ impl ComponentSeriesSet {
             SeriesUpdate::Part { nanos, total } => self.slowest.add(number, of, nanos, total),
             SeriesUpdate::Stage(stage) => self.stage(now, of, stage, None),
             SeriesUpdate::Band { name, begins } => self.stage(now, of, name, Some(begins)),
-            SeriesUpdate::Log => {}
+            SeriesUpdate::Log | SeriesUpdate::Busy(_) => {}
         }
     }
 

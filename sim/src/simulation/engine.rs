@@ -175,7 +175,8 @@ pub(crate) trait DynNode {
     /// The cores of the node's processor, if it has one.
     fn cores(&mut self) -> Option<&mut Cores>;
     /// Asserts the accounting identities of the disk and the processor at the end of a run.
-    fn close(&mut self, name: &str, now: SimTime);
+    /// Returns the processor's busy time.
+    fn close(&mut self, name: &str, now: SimTime) -> Span;
 }
 
 impl<'a, P: State> Simulation<'a, P> {

@@ -18,7 +18,7 @@ use super::operation_log::OperationLog;
 use super::run::PROGRESS_INTERVAL;
 use super::trace::Tracer;
 use super::transport::Transport;
-use super::work::OutputLog;
+use super::work::{BusyTimes, OutputLog};
 use super::workload::Workload;
 use super::{CompiledPlan, Faults};
 use crate::plan::{Plan, RunOptions};
@@ -108,6 +108,8 @@ pub(crate) struct Environment {
     /// The protocol's per-component time series. Kept only if the run is plotted.
     pub(crate) component_series: Option<ComponentSeriesSet>,
     pub(crate) output_log: OutputLog,
+    /// Kept only if the plan measures its steady state.
+    pub(crate) busy_times: Option<BusyTimes>,
     pub(crate) faults: Faults,
     pub(crate) bands: Vec<FaultBand>,
     pub(crate) fault_log: Vec<FaultOccurrence>,
@@ -162,6 +164,7 @@ impl Environment {
             node_metrics: NodeMetrics::default(),
             component_series: None,
             output_log: OutputLog::default(),
+            busy_times: plan.settings().measures_steady_state.then(BusyTimes::default),
             faults: Faults::default(),
             bands: Vec::new(),
             fault_log: Vec::new(),

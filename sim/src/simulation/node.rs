@@ -263,8 +263,8 @@ impl<P: State> DynNode for Node<P> {
         Some(&mut self.processor_mut()?.cores)
     }
 
-    fn close(&mut self, name: &str, now: SimTime) {
+    fn close(&mut self, name: &str, now: SimTime) -> Span {
         self.disk.close(name, now);
-        self.processor_mut().into_iter().for_each(|processor| processor.close(name, now));
+        self.processor_mut().map_or(Span::ZERO, |processor| processor.close(name, now))
     }
 }

@@ -345,9 +345,11 @@ impl<P: State> Processor<P> {
     }
 
     /// Asserts the accounting identities at the end of a run.
-    pub(crate) fn close(&mut self, name: &str, now: SimTime) {
+    /// Returns the mean busy time of a core.
+    pub(crate) fn close(&mut self, name: &str, now: SimTime) -> Span {
         self.cores.close(name, now);
         let inside = self.running.iter().chain(&self.waiting).map(|job| job.arrived);
         self.littles_law.clone().close(&format!("the processor of {name}"), now, inside);
+        Span(u64::try_from(self.cores.busy_time / self.model.cores as u128).unwrap_or(u64::MAX))
     }
 }

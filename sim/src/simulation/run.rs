@@ -13,6 +13,7 @@ use super::host::State;
 use super::littles_law::LittlesLawCheck;
 use super::operation_log::{OperationLog, bucket, latency};
 use super::queue::EventQueue;
+use super::work::Resource;
 use super::{Build, Event, InFlightMessage, Simulation, StepCause};
 use crate::metrics::Histogram;
 use crate::plan::{Plan, RunOptions};
@@ -365,10 +366,13 @@ impl<'a> dyn Engine<'a> + '_ {
             now,
             send_times.into_iter(),
         );
-        env.network.close_link_queues(now);
+        env.network.close_link_queues(now, &mut env.busy_times);
         env.operation_log.close(now);
         for (id, planned) in (0u32..).zip(&plan.nodes) {
-            self.node_mut(NodeId(id)).close(&planned.name, now);
+            let busy = self.node_mut(NodeId(id)).close(&planned.name, now);
+            if let Some(times) = &mut self.env_mut().busy_times {
+                times.0.push((Resource::Processor(NodeId(id)), busy));
+            }
         }
     }
 }

@@ -11,7 +11,7 @@ use super::queue::{EventQueue, Handle};
 use super::timers::Armed;
 use super::{Event, InFlightMessage, SelfMessage, Simulation, StepCause};
 use crate::authoring::disk::discard_failed_boot;
-use crate::effects::{BufferedEffect, Effect};
+use crate::effects::{BufferedEffect, Effect, SeriesUpdate};
 use crate::invariant::ObservedEvent;
 use crate::protocol::{Kinds, Message, NodeId, NodeStatus};
 use crate::record::{Detail, DropReason, RowKind};
@@ -189,6 +189,9 @@ impl<P: State> Simulation<'_, P> {
             Effect::Gauge { name, value } => {
                 let max = self.env.gauges.entry(name, *value);
                 *max = (*max).max(*value);
+            }
+            Effect::Tell { of, told: SeriesUpdate::Busy(busy) } => {
+                self.env.busy_times.iter_mut().for_each(|all| all.add_task(id, of, *busy));
             }
             Effect::Tell { of, told } => {
                 self.env.output_log.record(now, *told);

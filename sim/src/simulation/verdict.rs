@@ -34,6 +34,7 @@ impl<'a> dyn Engine<'a> + '_ {
         self.add_warnings(&mut results, &ineffective);
         self.store_evidence(&mut results, &findings);
         self.store_work(&mut results);
+        self.store_steady_state(&mut results);
         let output_period = results.output.take().filter(|one| one.is_main).map(|one| one.period);
         let untested = untested(&results);
         self.describe_metrics(&mut results.assessment);

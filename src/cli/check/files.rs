@@ -20,7 +20,8 @@ const MEMORY_PER_BYTE: usize = 16;
 const MEMORY_PER_LINE: usize = 300;
 const EXTENSIONS: [&str; 8] = ["edn", "json", "jsonl", "log", "txt", "hist", "history", "dbcop"];
 /// Files that identify a folder of rehearsal's results.
-const RESULT_FILES: [&str; 4] = [record_file::NAME, "sweep.json", "matrix.json", "compare.json"];
+const RESULT_FILES: [&str; 5] =
+    [record_file::NAME, "curve.json", "sweep.json", "matrix.json", "compare.json"];
 /// Files that identify a run in a Jepsen or Maelstrom store.
 const STORE_FILES: [&str; 4] = ["results.edn", "jepsen.log", "test.jepsen", "test.fressian"];
 /// The file names under which a run stores its history, in order of preference.

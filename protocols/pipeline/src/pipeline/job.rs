@@ -136,6 +136,7 @@ impl Processor {
         let total = Span(cost.0.saturating_mul(records as u64));
         if total > Span::ZERO {
             self.is_busy = true;
+            fx.busy(&"job".into(), total);
             fx.arm(Timer::JobWork, total);
         }
     }

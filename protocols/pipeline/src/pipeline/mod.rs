@@ -167,6 +167,7 @@ impl Pipeline {
 }
 
 impl Protocol for Pipeline {
+    const INPUT_TABLES: &'static [&'static str] = &["input"];
     const VOCABULARY: Vocabulary = Vocabulary {
         messages: &[
             ("Produced", "ProduceResponse"),

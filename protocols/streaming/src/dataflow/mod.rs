@@ -414,6 +414,7 @@ const LOOKUP_RETRY: Span = Span::millis(500);
 
 impl Protocol for Dataflow {
     const NAME: &'static str = "dataflow";
+    const INPUT_TABLES: &'static [&'static str] = &["operators", "*", "source"];
     const VOCABULARY: Vocabulary = vocabulary::VOCABULARY;
     const SUMMARY: &'static str =
         "stateful stream processing with checkpoints, modelled on Apache Flink";

@@ -215,6 +215,7 @@ impl Task {
             if duration > Span::ZERO {
                 self.busy = Some(Busy::Records(input, buffer));
                 self.busy_until = after(fx.now(), duration);
+                fx.busy(&self.labels.own, duration);
                 fx.arm(Timer::Work(self.id), duration);
             } else {
                 self.process(input, &buffer, fx);

@@ -1,6 +1,8 @@
 //! Describes a worker's tasks for the replay viewer: their progress, and their edges in the job
 //! graph.
 
+use std::sync::Arc;
+
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::view::{Edge, Queue, View};
 
@@ -23,7 +25,7 @@ const MAX_RECORDS: u64 = 99;
 /// `Protocol::view` has no access to the job's configuration.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct TaskLabels {
-    own: String,
+    pub(super) own: Arc<str>,
     /// The name of the sender on each input channel.
     senders: Vec<String>,
     /// The name of the receiver on each output channel.
@@ -39,7 +41,7 @@ impl TaskLabels {
         let channel = |channel: &usize| graph.channels[*channel];
         let outputs = plan.outputs.iter().flat_map(|output| &output.channels);
         TaskLabels {
-            own: name(graph, task),
+            own: name(graph, task).into(),
             senders: plan.inputs.iter().map(|input| name(graph, channel(input).from)).collect(),
             receivers: outputs.map(|output| label(channel(output).to)).collect(),
             capacity: (capacity < u64::from(u32::MAX)).then_some(capacity),
@@ -122,7 +124,7 @@ pub(super) fn show_flow(worker: &Worker, view: &mut View) {
     let tasks = worker.tasks.values();
     view.tasks(tasks.clone().map(|task| match text::state(&task.state) {
         Some(state) => format!("{}: {state}", task.labels.own),
-        None => task.labels.own.clone(),
+        None => task.labels.own.to_string(),
     }));
     let ends: usize = tasks.clone().map(|task| task.inputs.len() + task.outputs.len()).sum();
     let mut channels = tasks.clone().flat_map(|task| &task.outputs);

@@ -63,6 +63,7 @@ struct LinkQueueStats {
     littles_law: LittlesLawCheck,
     /// The time since which the link has been busy at its current rate.
     busy_since: Option<SimTime>,
+    busy_time: Span,
     /// The link's capacity over its busy time. It must equal `served`, the work that messages
     /// received.
     offered: u128,
@@ -168,6 +169,7 @@ impl LinkQueue {
     /// Ends the current busy period, and adds its capacity to the statistics.
     fn end_busy_period(&mut self, now: SimTime) {
         if let Some(since) = self.stats.busy_since.take() {
+            self.stats.busy_time.0 += now.since(since).0;
             let busy = u128::from(now.since(since).0);
             self.stats.offered += busy * u128::from(self.rate.unwrap_or(0));
             if self.sending.is_empty() {
@@ -186,10 +188,10 @@ impl LinkQueue {
         }
     }
 
-    /// Asserts the utilisation law and Little's law at the end of the run.
+    /// Asserts the utilisation law and Little's law at the end of the run. Returns the busy time.
     ///
     /// Panics if either fails, which indicates a bug in the simulator.
-    pub(super) fn close(mut self, what: &str, now: SimTime) {
+    pub(super) fn close(mut self, what: &str, now: SimTime) -> Span {
         self.advance(now);
         self.end_busy_period(now);
         let in_progress: u128 = self.sending.values().map(|job| self.service - job.start).sum();
@@ -200,6 +202,7 @@ impl LinkQueue {
         );
         let inside = self.sending.values().chain(&self.waiting).map(|job| job.entered);
         self.stats.littles_law.close(what, now, inside);
+        self.stats.busy_time
     }
 }
 

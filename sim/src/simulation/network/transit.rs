@@ -8,6 +8,7 @@ use super::{DeliveryDecision, MessageId, MessageSamples, Network, Scope};
 use crate::plan::Order;
 use crate::protocol::NodeId;
 use crate::random::KeyedPurpose;
+use crate::simulation::work::{BusyTimes, Resource};
 use crate::time::{SimTime, Span};
 
 /// Identifies a directed link, either between two nodes or between two places of the topology.
@@ -286,13 +287,19 @@ impl Network {
     }
 
     /// Asserts the accounting identities of every link queue at the end of the run.
-    pub(crate) fn close_link_queues(&mut self, now: SimTime) {
+    pub(crate) fn close_link_queues(&mut self, now: SimTime, times: &mut Option<BusyTimes>) {
         for (link, queue) in self.queues.drain(..) {
             let what = match link.as_edge() {
                 Some(edge) => format!("the wire of place link {edge}"),
                 None => format!("the wire {}->{}", link.nodes().0.0, link.nodes().1.0),
             };
-            queue.close(&what, now);
+            let (busy, (from, to)) = (queue.close(&what, now), link.nodes());
+            if let Some(times) = times {
+                times.0.push((
+                    link.as_edge().map_or(Resource::Link(from, to), Resource::PlaceLink),
+                    busy,
+                ));
+            }
         }
     }
 }

@@ -4,9 +4,11 @@ mod limits;
 mod output;
 mod output_log;
 mod recovery;
+mod steady_state;
 
 pub(super) use output::MeasuredOutput;
 pub(super) use output_log::OutputLog;
+pub(super) use steady_state::{BusyTimes, Resource};
 
 use super::engine::Engine;
 use super::expectations::Results;

@@ -1,0 +1,102 @@
+//! Measures a run under constant load, for capacity curves.
+
+use std::sync::Arc;
+
+use super::length;
+use crate::protocol::NodeId;
+use crate::record::{EvidenceWriter, SteadyState};
+use crate::simulation::engine::Engine;
+use crate::simulation::expectations::Results;
+use crate::simulation::operation_log::{ALL_TIME, nearest_rank};
+use crate::time::Span;
+
+/// Something that does work at a limited rate.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Resource {
+    Processor(NodeId),
+    Link(NodeId, NodeId),
+    /// A link of the topology, by its index.
+    PlaceLink(usize),
+    /// A part of a node that reports its own [busy time](crate::effects::Effects::busy).
+    Task(NodeId, Arc<str>),
+}
+
+/// The time for which each resource was busy.
+#[derive(Debug, Default)]
+pub(crate) struct BusyTimes(pub(crate) Vec<(Resource, Span)>);
+
+impl BusyTimes {
+    #[inline(never)]
+    pub(crate) fn add_task(&mut self, node: NodeId, name: &Arc<str>, busy: Span) {
+        let task = Resource::Task(node, name.clone());
+        match self.0.iter_mut().find(|(known, _)| *known == task) {
+            Some((_, total)) => total.0 = total.0.saturating_add(busy.0),
+            None => self.0.push((task, busy)),
+        }
+    }
+}
+
+impl<'a> dyn Engine<'a> + '_ {
+    pub(in crate::simulation) fn store_steady_state(&self, results: &mut Results) {
+        let (env, end) = (self.env(), self.now());
+        let Some(times) = env.busy_times.as_ref().filter(|_| !self.is_cut_short()) else { return };
+        let output = results.output.as_ref().filter(|output| output.is_main);
+        let start = output.map_or_else(|| self.active_period(), |output| output.period).0;
+        let loaded = length((start, end)).0.max(1);
+        let window = (start.after(Span(loaded / 4)), ALL_TIME.1);
+        let mut state = SteadyState::default();
+        if let Some(output) = output {
+            // Output need not be proportional to input, so count by how much the lag grew. The
+            // highest latency does not depend on the phase of windows and commits.
+            let (log, half) = (&env.output_log, loaded / 8 * 3);
+            let middle = window.0.after(Span(half));
+            let later =
+                log.highest_latency((middle, window.1)).max(output.backlog.unwrap_or_default());
+            let growth = later.0.saturating_sub(log.highest_latency((window.0, middle)).0);
+            let latency = log.latency(window, &[]);
+            state.latency_ns = (latency.count > 0).then_some([latency.p50, latency.p99]);
+            state.offered = half;
+            state.completed = state.latency_ns.map_or(0, |_| half.saturating_sub(growth));
+        } else {
+            let mut latencies = env.operation_log.latencies(window);
+            latencies.sort_unstable();
+            let [p50, p99] = [2, 100].map(|one_in| nearest_rank(&latencies, one_in));
+            state.latency_ns = p50.zip(p99).map(Into::into);
+            state.offered = env.operation_log.called(window).0;
+            state.completed = latencies.len() as u64;
+        }
+        let busiest = times.0.iter().filter(|(_, busy)| busy.0 > 0).max_by_key(|(_, busy)| *busy);
+        state.busiest = busiest.map(|(resource, busy)| {
+            (self.resource_name(resource), (busy.0 / loaded.div_ceil(1000)).min(1000))
+        });
+        for node in &self.plan().nodes {
+            let metric = format!("waiting_{}_mean_milli", node.name);
+            let waiting = results.assessment.metric(&metric).unsigned_abs();
+            if waiting > state.longest_queue.as_ref().map_or(0, |(_, most)| *most) {
+                state.longest_queue = Some((node.name.clone(), waiting));
+            }
+        }
+        EvidenceWriter(&mut results.assessment.metrics).steady_state(&state);
+    }
+
+    fn resource_name(&self, resource: &Resource) -> String {
+        let env = self.env();
+        match resource {
+            Resource::Processor(id) => {
+                let status = env.status_changes.iter().rfind(|change| change.node == id.0);
+                let leads = status.is_some_and(|change| env.leads(change));
+                format!("the processor of {}", if leads { "the leader" } else { env.name(*id) })
+            }
+            Resource::Link(from, to) => {
+                format!("the link from {} to {}", env.name(*from), env.name(*to))
+            }
+            Resource::PlaceLink(index) => {
+                let topology = self.plan().network.topology.as_ref().expect("it has a link");
+                let link = &topology.links[*index];
+                let [from, to] = [link.from, link.to].map(|place| &topology.places[place].name);
+                format!("the link from {from} to {to}")
+            }
+            Resource::Task(id, name) => format!("the task `{name}` on {}", env.name(*id)),
+        }
+    }
+}
