@@ -29,7 +29,6 @@ pub mod control;
 pub mod course;
 #[cfg(feature = "full")]
 mod data_file;
-mod data_units;
 mod diagnose;
 mod distribution_files;
 mod durations;
@@ -76,6 +75,8 @@ mod toml_text;
 mod tree;
 pub mod validation;
 mod values;
+
+use rehearsal_sim::data_units;
 
 #[doc(hidden)]
 pub use durations::metric_bound;

@@ -16,6 +16,8 @@ pub mod assessment;
 pub mod authoring;
 pub mod bug;
 pub mod catalog;
+#[doc(hidden)]
+pub mod data_units;
 pub mod distribution;
 pub mod divergence;
 pub mod effects;

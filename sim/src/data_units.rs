@@ -1,4 +1,4 @@
-//! Parses data sizes and bandwidths, such as `64KiB` and `1Mbit/s`.
+//! Parses data sizes and bandwidths, such as `64KiB` and `1Mbit/s`. Not a stable API.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -6,15 +6,15 @@ use std::fmt;
 use rehearsal_core::quantity::{self, Decimal, NUMBER};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::{Error, Visitor};
-use serde::{Deserialize, Deserializer};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// A bandwidth in bits per second.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Bandwidth(pub(crate) u64);
+pub struct Bandwidth(pub u64);
 
 /// A size in bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Size(pub(crate) u64);
+pub struct Size(pub u64);
 
 const PREFIXES: [(&str, u64); 10] = [
     ("", 1),
@@ -59,9 +59,15 @@ fn amount(text: &str, what: &str, hint: &str, units: &[(&str, u64)]) -> Result<u
 macro_rules! value {
     ($type:ident, $what:literal, $example:literal, $units:ident, $listed:literal) => {
         impl $type {
-            pub(crate) fn parse(text: &str) -> Result<$type, String> {
+            pub fn parse(text: &str) -> Result<$type, String> {
                 let hint = concat!("write a number and a unit, like \"", $example, "\"");
                 amount(text, $what, &format!("{hint} (units: {})", $listed), &$units).map($type)
+            }
+        }
+
+        impl Serialize for $type {
+            fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                serializer.serialize_str(&format!("{}{}", self.0, $units[0].0))
             }
         }
 
