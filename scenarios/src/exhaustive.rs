@@ -45,6 +45,7 @@ const APPLIED: &str =
 /// Settings for timing and probabilities. The model checker ignores their values and explores every
 /// outcome within its bounds.
 const ABSTRACTED: &str = "duration heal ends_on supervisor topology disk.sync_latency disk.damage \
+    disk.bandwidth \
     processor.step processor.cost processor.cores processor.cold_start processor.exit_time \
     network.latency network.loss network.duplicate \
     network.corrupt network.burst network.bandwidth network.queue network.sharing network.link \

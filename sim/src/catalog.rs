@@ -201,9 +201,9 @@ impl Entry {
             review_cluster: review_cluster::<P::Config>,
             review_beside: review_beside::<P::Config>,
             vary: vary::<P::Config>,
-            run: simulation::run::<B>,
-            twins: simulation::check_determinism::<B>,
-            stage: simulation::script::script_driver::<B>,
+            run: run::<P, B>,
+            twins: check_determinism::<P, B>,
+            stage: script_driver::<P, B>,
         }
     }
 }
@@ -211,6 +211,34 @@ impl Entry {
 // The compiler shares instances of `#[inline(never)]` functions between crates. Without the
 // attribute, a catalog that copies an entry from another crate would compile everything behind it
 // again.
+
+#[inline(never)]
+fn run<P: Protocol, B: Build>(plan: &Plan, seed: u64, options: &RunOptions) -> Record {
+    match extension::wrapper_of::<P>(&plan.config) {
+        Some(wrapper) => (wrapper.run)(plan, seed, options),
+        None => simulation::run::<B>(plan, seed, options),
+    }
+}
+
+#[inline(never)]
+fn check_determinism<P: Protocol, B: Build>(
+    plan: &Plan,
+    seed: u64,
+    options: &RunOptions,
+) -> Result<Record, Box<Divergence>> {
+    match extension::wrapper_of::<P>(&plan.config) {
+        Some(wrapper) => (wrapper.twins)(plan, seed, options),
+        None => simulation::check_determinism::<B>(plan, seed, options),
+    }
+}
+
+#[inline(never)]
+fn script_driver<P: Protocol, B: Build>(plan: &Plan) -> Box<dyn ScriptDriver + '_> {
+    match extension::wrapper_of::<P>(&plan.config) {
+        Some(wrapper) => (wrapper.stage)(plan),
+        None => simulation::script::script_driver::<B>(plan),
+    }
+}
 
 #[inline(never)]
 fn roles<P: Protocol>() -> Vec<RoleInfo> {

@@ -12,8 +12,8 @@
 //! The inner protocol needs no changes. Its message and timer kinds come first among those of the
 //! outer protocol (`kinds!(Message { in Raft(raft::Message), Order })`), and the outer protocol has
 //! separate random streams. The inner protocol therefore gets the same random numbers as it would
-//! on its own. Its own invariants check its events. Its planted bugs cannot be enabled while it is
-//! embedded.
+//! on its own. Its own invariants check its events. Its planted bugs can be enabled only if the
+//! outer protocol has the same `Bug` type.
 //!
 //! The inner protocol owns the disk, so the outer protocol must replicate any state that it needs
 //! to persist. Map a node that does not participate in the inner protocol to an inner role that
@@ -21,6 +21,8 @@
 //!
 //! Both protocols share the node's connections and cores. The outer one receives connection events,
 //! and can forward them with `fx.embed(|fx| inner.connection(peer, event, fx))`.
+
+use std::any::TypeId;
 
 use crate::bug::BugSet;
 use crate::effects::{BufferedEffect, Effect, Effects};
@@ -154,7 +156,11 @@ impl<P: Protocol> Effects<'_, P> {
             wall: self.wall,
             elapsed: self.elapsed,
             incarnation: self.incarnation,
-            bugs: &no_bugs,
+            bugs: if TypeId::of::<P::Bug>() == TypeId::of::<I::Bug>() {
+                self.bugs
+            } else {
+                &no_bugs
+            },
             rng: self.inner_rng.as_deref_mut().unwrap_or(&mut *self.rng),
             inner_rng: None,
             out: &mut out,

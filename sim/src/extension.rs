@@ -4,7 +4,7 @@
 //! [`ConfigExtension`], declare it in [`Config::extension`], and read it with
 //! [`Effects::config_extension`](crate::effects::Effects::config_extension).
 
-use std::any::Any;
+use std::any::{Any, TypeId};
 use std::panic::RefUnwindSafe;
 use std::sync::Arc;
 
@@ -13,10 +13,10 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
-use crate::catalog::{ConfigError, parse};
+use crate::catalog::{ConfigError, Entry, parse};
 use crate::parse::{NameKind, Problem};
 use crate::plan::ErasedConfig;
-use crate::protocol::{Config, ConfigDiagnostic};
+use crate::protocol::{Config, ConfigDiagnostic, Protocol};
 
 /// Additional top-level keys of a protocol's table. Make each field an `Option` that is skipped
 /// when it is `None`. The schema attributes listed at [`Config`] apply here too.
@@ -25,6 +25,10 @@ pub trait ConfigExtension:
 {
     /// The config that this extends.
     type Base: Config;
+
+    /// The key without which [`ConfigExtension::wrapper`] is `None`. Not a stable API.
+    #[doc(hidden)]
+    const WRAPPER_KEY: Option<&'static str> = None;
 
     /// Replaces the defaults of the base config, for example with those of a product profile.
     fn base_defaults(&self) -> Option<Self::Base> {
@@ -41,6 +45,43 @@ pub trait ConfigExtension:
     fn constrain(&self, varied: Self::Base) -> Self::Base {
         varied
     }
+
+    /// The bytes that each application value takes on links and disks. Not a stable API.
+    #[doc(hidden)]
+    fn value_size(&self) -> u64 {
+        0
+    }
+
+    /// The protocol that these settings select in place of the configured one. Not a stable API.
+    #[doc(hidden)]
+    fn wrapper(&self) -> Option<Wrapper> {
+        None
+    }
+}
+
+/// A protocol that embeds a released one to add messages and timers to it. It has the same name,
+/// settings, roles and planted bugs. Not a stable API.
+#[doc(hidden)]
+#[derive(Clone, Copy)]
+pub struct Wrapper {
+    pub entry: &'static Entry,
+    /// The type of the embedded protocol. Others with the same settings are not wrapped.
+    pub inner: TypeId,
+    /// The keys that only the wrapper reads.
+    pub keys: &'static [&'static str],
+    /// A warning and its hint, for where the wrapper cannot run.
+    pub unavailable: (&'static str, &'static str),
+}
+
+/// Returns the wrapper that runs in place of `P` with these settings.
+pub(crate) fn wrapper_of<P: Protocol>(config: &ErasedConfig) -> Option<&'static Entry> {
+    let wrapper = split::<P::Config>(config).1?.selected_wrapper()?;
+    (wrapper.inner == TypeId::of::<P>()).then_some(wrapper.entry)
+}
+
+/// See [`ConfigExtension::value_size`].
+pub(crate) fn value_size<C: Config>(config: &ErasedConfig) -> u64 {
+    split::<C>(config).1.map_or(0, ErasedExtension::bytes_per_value)
 }
 
 /// Declares the [`ConfigExtension`] of the config `C`.
@@ -48,13 +89,19 @@ pub trait ConfigExtension:
 pub struct Extension<C> {
     pub(crate) schema: fn() -> Value,
     pub(crate) configure: fn(&Value) -> Result<ErasedConfig, ConfigError>,
+    pub(crate) wrapper_key: Option<&'static str>,
     base: std::marker::PhantomData<C>,
 }
 
 impl<C: Config> Extension<C> {
     /// Declares `E` as the extension.
     pub fn of<E: ConfigExtension<Base = C>>() -> Extension<C> {
-        Extension { schema: schema::<E>, configure: configure::<E>, base: std::marker::PhantomData }
+        Extension {
+            schema: schema::<E>,
+            configure: configure::<E>,
+            wrapper_key: E::WRAPPER_KEY,
+            base: std::marker::PhantomData,
+        }
     }
 }
 
@@ -67,6 +114,8 @@ pub(crate) trait ErasedExtension<C>: Any + Send + Sync + RefUnwindSafe {
     /// Returns the protocol's whole table: the randomized base config, constrained by this
     /// extension, and the extension's own keys.
     fn varied_table(&self, varied: C) -> Value;
+    fn bytes_per_value(&self) -> u64;
+    fn selected_wrapper(&self) -> Option<Wrapper>;
 }
 
 impl<E: ConfigExtension> ErasedExtension<E::Base> for E {
@@ -76,6 +125,14 @@ impl<E: ConfigExtension> ErasedExtension<E::Base> for E {
 
     fn varied_table(&self, varied: E::Base) -> Value {
         table_of(&self.constrain(varied)).into_iter().chain(table_of(self)).collect()
+    }
+
+    fn bytes_per_value(&self) -> u64 {
+        self.value_size()
+    }
+
+    fn selected_wrapper(&self) -> Option<Wrapper> {
+        self.wrapper()
     }
 }
 

@@ -132,6 +132,13 @@ pub trait Message: Clone + Debug + Kinds + 'static {
         64
     }
 
+    /// The number of application values in the message. Each adds
+    /// [`value_size`](crate::extension::ConfigExtension::value_size) bytes. Not a stable API.
+    #[doc(hidden)]
+    fn value_count(&self) -> u64 {
+        0
+    }
+
     /// A correlation ID, such as a request ID, that [`Input::Refused`] returns to the sender. ICMP
     /// errors quote the original datagram for the same purpose (RFC 792).
     fn quote(&self) -> u64 {
@@ -454,6 +461,12 @@ pub trait Protocol: Sized + Debug + 'static {
     /// reads [`RecoveredRecord::Torn`] or [`RecoveredRecord::Damaged`].
     fn salvage(_written: &Self::Record, _defect: Defect) -> Option<Self::Record> {
         None
+    }
+
+    /// Like [`Message::value_count`], for a record on disk. Not a stable API.
+    #[doc(hidden)]
+    fn values_in_record(_record: &Self::Record) -> u64 {
+        0
     }
 
     /// Returns a timer that fires at once if a message from this node is dropped because the

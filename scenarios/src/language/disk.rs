@@ -7,6 +7,8 @@ use rehearsal_sim::time::Span;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use crate::data_units::Bandwidth;
+
 /// Disk model. Each node has a log of records with write-behind caching and at most one sync in
 /// progress. Reading the disk at startup takes no time.
 #[derive(Deserialize, JsonSchema)]
@@ -15,6 +17,9 @@ pub(crate) struct DiskTable {
     /// Duration of a sync, which makes all previously submitted writes durable.
     #[schemars(extend("default" = "200us"))]
     pub(crate) sync_latency: Option<Distribution>,
+    /// Write bandwidth. A sync also takes the size of its values divided by this. Requires the
+    /// protocol's `value_size`. Unlimited by default.
+    pub(crate) bandwidth: Option<Bandwidth>,
     /// Probability that each write in a sync interrupted by a crash has already reached the disk.
     /// Writes persist in order: the first lost write also loses all later ones, and writes outside
     /// the sync are always lost. With 0, only durable data survives a crash.

@@ -13,10 +13,18 @@ use crate::tree::{Path, Tree};
 /// Reads the protocol's settings ahead of their turn. Their errors are reported when the table
 /// itself is read.
 pub(super) fn settings(ctx: &LoadContext<'_>, entry: &Entry) -> Option<ErasedConfig> {
-    let table = Path::of(entry.name);
-    let read = |tree: &Tree| crate::durations::in_settings(tree, entry, &table, &mut Vec::new());
+    settings_at(ctx, entry, &Path::of(entry.name))
+}
+
+/// Like [`settings`], for the table at any path.
+pub(super) fn settings_at(
+    ctx: &LoadContext<'_>,
+    entry: &Entry,
+    table: &Path,
+) -> Option<ErasedConfig> {
+    let read = |tree: &Tree| crate::durations::in_settings(tree, entry, table, &mut Vec::new());
     let settings =
-        ctx.tree.at(&table).map_or_else(|| serde_json::json!({}), |tree| read(tree).to_json());
+        ctx.tree.at(table).map_or_else(|| serde_json::json!({}), |tree| read(tree).to_json());
     (entry.configure)(&settings).ok()
 }
 

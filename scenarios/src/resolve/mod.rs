@@ -18,6 +18,7 @@ mod topology;
 mod totals;
 pub(crate) mod unused;
 mod workload;
+mod wrapper;
 
 use std::collections::BTreeSet;
 
@@ -49,7 +50,7 @@ pub(crate) fn plan<'c>(
     may_overlap: bool,
 ) -> Option<(Plan, &'c Entry)> {
     let top = top(ctx, catalog);
-    let entry = entry(ctx, catalog);
+    let entry = entry(ctx, catalog).map(|entry| wrapper::select(ctx, entry));
     let duration = top.as_ref().and_then(|top| duration(ctx, top.duration));
     let mut cluster = entry.and_then(|entry| Cluster::read(ctx, entry));
     let mut settings = Settings::default();

@@ -1,6 +1,7 @@
 //! Resolves `[processor]`, `[clock]`, `[disk]` and their per-node overrides, such as `[node.n3]`.
 
 use std::collections::BTreeSet;
+use std::num::NonZeroU64;
 
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::distribution::Distribution;
@@ -20,6 +21,7 @@ pub(super) struct Common {
     pub(super) processor: Processor,
     pub(super) clock: Clock,
     pub(super) disk: Disk,
+    disk_bandwidth: Option<NonZeroU64>,
 }
 
 pub(super) fn common(
@@ -37,9 +39,10 @@ pub(super) fn common(
     if let (Some(table), Some(entry)) = (&processor, entry) {
         settings.cpu = cpu(ctx, entry, &at("processor"), table, Cpu::default());
     }
-    let Common { processor: base_processor, clock: base_clock, disk: base_disk } =
+    let Common { processor: base_processor, clock: base_clock, disk: base_disk, .. } =
         Common::default();
     Some(Common {
+        disk_bandwidth: disk.as_ref().and_then(disk_bandwidth),
         processor: self::processor(ctx, &at("processor"), processor?, &base_processor),
         clock: self::clock(&clock?, base_clock),
         disk: self::disk(ctx, &at("disk"), disk?, &base_disk),
@@ -52,6 +55,7 @@ impl Default for Common {
             processor: Processor::default(),
             clock: Clock::default(),
             disk: Disk::new(Distribution::Constant(Span::micros(200))),
+            disk_bandwidth: None,
         }
     }
 }
@@ -69,6 +73,8 @@ pub(super) fn apply_overrides(
     // If the cluster-wide settings are invalid, use defaults so that overrides are still checked.
     let fallback = Common::default();
     let common = common.unwrap_or(&fallback);
+    let limits = cluster.nodes.iter().zip(common.disk_bandwidth.into_iter().cycle());
+    settings.disk_bandwidths = limits.map(|(node, limit)| (node.name.clone(), limit)).collect();
     let path = Path::of("node");
     ctx.table_value(&path)?;
     let tree = ctx.tree;
@@ -107,6 +113,9 @@ pub(super) fn apply_overrides(
             .map(|table| processor(ctx, &at.key("processor"), table, &common.processor));
         node.clock = table.clock.map(|table| clock(&table, common.clock));
         node.bugs = bugs.flatten();
+        if let Some(own) = table.disk.as_ref().and_then(disk_bandwidth) {
+            settings.disk_bandwidths.insert(node.name.clone(), own);
+        }
         node.disk = table.disk.map(|table| disk(ctx, &at.key("disk"), table, &common.disk));
     }
     complete
@@ -168,6 +177,10 @@ fn cpu(
 
 fn clock(table: &ClockTable, base: Clock) -> Clock {
     Clock { offset: table.offset.unwrap_or(base.offset), drift: table.drift.unwrap_or(base.drift) }
+}
+
+fn disk_bandwidth(table: &DiskTable) -> Option<NonZeroU64> {
+    NonZeroU64::new(table.bandwidth?.0)
 }
 
 fn disk(ctx: &mut LoadContext<'_>, at: &Path, table: DiskTable, base: &Disk) -> Disk {

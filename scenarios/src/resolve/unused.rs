@@ -56,6 +56,7 @@ pub(crate) fn warn(ctx: &mut LoadContext<'_>, entry: &Entry, plan: &Plan) {
             }
         }
     }
+    warn_about_value_sizes(ctx, entry, plan);
     let Some(mut uses) = entry.uses(plan) else { return };
     if has_processing_time(ctx, plan) {
         uses = uses.with(Feature::Work);
@@ -88,6 +89,35 @@ pub(crate) fn warn(ctx: &mut LoadContext<'_>, entry: &Entry, plan: &Plan) {
         let (site, help) = (ctx.site(&at.key(kind)), help(entry, &uses, feature));
         let key = Path::of(if feature == Feature::Leader { "leader" } else { kind });
         ctx.report(diagnose::without_effect(site, &key, &reason, &help));
+    }
+}
+
+/// Warns about a disk bandwidth without value sizes, and about value sizes without any bandwidth.
+fn warn_about_value_sizes(ctx: &mut LoadContext<'_>, entry: &Entry, plan: &Plan) {
+    fn has_bandwidth(tree: &Tree) -> bool {
+        let values = tree.table().into_iter().flat_map(|table| table.values());
+        tree.get("bandwidth").is_some()
+            || values.chain(tree.list().into_iter().flatten()).any(has_bandwidth)
+    }
+    let tree = ctx.tree;
+    let mut configs =
+        plan.nodes.iter().filter_map(|node| node.config.as_ref()).chain([&plan.config]);
+    let (key, reason, help) = if configs.any(|config| entry.value_size(config) > 0) {
+        if has_bandwidth(tree) || tree.get("swarm").is_some() {
+            return;
+        }
+        let help = "set `network.bandwidth` or `disk.bandwidth`";
+        ([entry.name, "value_size"], "all bandwidth is unlimited", help)
+    } else {
+        let help = "set the protocol's `value_size` if it has one, or use `disk.sync_latency`";
+        (["disk", "bandwidth"], "the records on disk have no size", help)
+    };
+    let nodes = tree.get("node").and_then(Tree::table).into_iter().flatten();
+    for table in nodes.map(|(name, _)| Path::of("node").key(name)).chain([Path::default()]) {
+        let path = table.key(key[0]).key(key[1]);
+        if tree.at(&path).is_some() {
+            ctx.report(diagnose::without_effect(ctx.key_site(&path), &path, reason, help));
+        }
     }
 }
 

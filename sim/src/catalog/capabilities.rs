@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use super::{ConfigError, Entry, downcast_config};
 use crate::bug::BugInfo;
+use crate::extension::{self, Wrapper};
 use crate::metrics::MetricDefinitions;
 use crate::plan::{ErasedConfig, Plan};
 use crate::protocol::{Config, ConfigDiagnostic, NodeGroups, NodePosition, Protocol};
@@ -34,6 +35,10 @@ struct Capabilities {
     starter: Option<&'static str>,
     uses: fn(&Plan) -> Option<Uses>,
     default_uses: fn() -> Option<Uses>,
+    value_size: fn(&ErasedConfig) -> u64,
+    wrapper_key: Option<&'static str>,
+    selected_wrapper: fn(&ErasedConfig) -> Option<Wrapper>,
+    wrapper: fn(&ErasedConfig) -> Option<&'static Entry>,
 }
 
 #[inline(never)]
@@ -55,6 +60,10 @@ pub(super) fn configure<P: Protocol>(table: &Value) -> Result<ErasedConfig, Conf
         starter: P::Config::STARTER,
         uses: Uses::of::<P>,
         default_uses: || P::uses(&P::Config::default()),
+        value_size: extension::value_size::<P::Config>,
+        wrapper_key: P::Config::extension().and_then(|extension| extension.wrapper_key),
+        selected_wrapper: |config| extension::split::<P::Config>(config).1?.selected_wrapper(),
+        wrapper: extension::wrapper_of::<P>,
     })))
 }
 
@@ -155,6 +164,26 @@ impl Entry {
     /// [`Protocol::uses`] with the default settings.
     pub fn default_uses(&self) -> Option<Uses> {
         (self.capabilities()?.default_uses)()
+    }
+
+    /// See [`extension::ConfigExtension::value_size`].
+    pub fn value_size(&self, config: &ErasedConfig) -> u64 {
+        self.capabilities().map_or(0, |capabilities| (capabilities.value_size)(config))
+    }
+
+    /// See [`extension::ConfigExtension::WRAPPER_KEY`].
+    pub fn wrapper_key(&self) -> Option<&'static str> {
+        self.capabilities()?.wrapper_key
+    }
+
+    /// The wrapper that these settings select, even if it does not wrap this protocol.
+    pub fn selected_wrapper(&self, config: &ErasedConfig) -> Option<Wrapper> {
+        (self.capabilities()?.selected_wrapper)(config)
+    }
+
+    /// The entry that runs in place of this one with these settings.
+    pub fn wrapper(&self, config: &ErasedConfig) -> Option<&'static Entry> {
+        (self.capabilities()?.wrapper)(config)
     }
 
     /// See [`Config::STARTER`].

@@ -1,6 +1,7 @@
 //! Plan settings for connections, processing cost and process faults.
 
 use std::collections::BTreeMap;
+use std::num::NonZeroU64;
 
 use super::ProcessFault;
 use crate::distribution::Distribution;
@@ -18,6 +19,9 @@ pub struct Settings {
     pub cpu: Cpu,
     /// Replacements for `cpu`, by node name.
     pub node_cpus: BTreeMap<String, Cpu>,
+    /// The write bandwidth of disks in bits per second, by node name. Not a stable API.
+    #[doc(hidden)]
+    pub disk_bandwidths: BTreeMap<String, NonZeroU64>,
     /// The faults that are a `kill`, `stop`, `freeze` or rolling restart, by their index in
     /// [`Plan::faults`](super::Plan::faults). Update the keys when you remove or insert a fault.
     pub process_faults: BTreeMap<usize, ProcessFault>,

@@ -202,6 +202,14 @@ impl<P: Protocol> Host<P> for Direct<'_, P> {
         P::salvage(written, defect)
     }
 
+    fn values_in_record(&self, record: &P::Record) -> u64 {
+        P::values_in_record(record)
+    }
+
+    fn value_size(&self, node: NodeId) -> u64 {
+        self.versions.of(node).value_size
+    }
+
     fn begin_call(
         &mut self,
         call: CallId,

@@ -430,7 +430,12 @@ impl<P: State> Simulation<'_, P> {
         decision: DeliveryDecision,
         body: P::Message,
     ) {
-        let number = self.engine().hold_message(msg_id, &decision, body.size());
+        let payload = match self.host.value_size(msg_id.from()) {
+            0 => 0,
+            each => u32::try_from(each.saturating_mul(body.value_count())).unwrap_or(u32::MAX),
+        };
+        let size = body.size().saturating_add(payload);
+        let number = self.engine().hold_message(msg_id, &decision, size);
         let index = number as usize;
         if index >= self.held_bodies.len() {
             self.held_bodies.resize_with(index + 1, || None);

@@ -101,6 +101,10 @@ pub(crate) trait Host<P: State> {
     fn page_cache(&self, state: &P) -> Vec<P::Record>;
     /// See [`Protocol::salvage`](crate::protocol::Protocol::salvage).
     fn salvage(&self, written: &P::Record, defect: Defect) -> Option<P::Record>;
+    /// See [`Protocol::values_in_record`](crate::protocol::Protocol::values_in_record).
+    fn values_in_record(&self, record: &P::Record) -> u64;
+    /// A node's [`value_size`](crate::extension::ConfigExtension::value_size).
+    fn value_size(&self, node: NodeId) -> u64;
 
     /// Builds an operation and adds it to the history. Clients are numbered from 1.
     fn begin_call(

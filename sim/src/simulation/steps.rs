@@ -475,11 +475,25 @@ impl<P: State> Simulation<'_, P> {
         }
     }
 
+    /// The nanoseconds that a disk needs to write the values of the sync that is beginning.
+    #[cold]
+    fn write_time(&self, id: NodeId) -> u64 {
+        let name = &self.plan.nodes[id.index()].name;
+        let Some(bandwidth) = self.plan.settings().disk_bandwidths.get(name) else { return 0 };
+        let records = self.nodes[id.index()].disk.pending_records();
+        let values: u64 = records.map(|record| self.host.values_in_record(record)).sum();
+        let bits = u128::from(values.saturating_mul(self.host.value_size(id))) * 8;
+        u64::try_from(bits * 1_000_000_000 / u128::from(bandwidth.get())).unwrap_or(u64::MAX)
+    }
+
     fn schedule_sync(&mut self, id: NodeId) {
+        let is_unlimited = self.plan.settings().disk_bandwidths.is_empty();
+        let write_time = if is_unlimited { 0 } else { self.write_time(id) };
         let node = &mut self.nodes[id.index()];
         let draw = node.disk_rng.next_u64();
         let latency =
             node.disk.sync_latency_override().unwrap_or(self.env.compiled.sync_of(id)).draw(draw);
+        let latency = latency.saturating_add(write_time);
         let at = self.env.now.after(Span(latency));
         node.sync = Some(self.queue.push(at, Event::Untyped(UntypedEvent::Synced(id))));
         if self.env.faults.triggers.is_set {

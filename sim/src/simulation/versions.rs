@@ -11,6 +11,7 @@ use crate::protocol::{NodeId, Protocol};
 pub(super) struct Version<'a, P: Protocol> {
     pub(super) config: &'a P::Config,
     pub(super) extension: Option<&'a AnyExtension>,
+    pub(super) value_size: u64,
     pub(super) bugs: BugSet,
 }
 
@@ -29,6 +30,7 @@ impl<'a, P: Protocol> Versions<'a, P> {
             Version {
                 config: catalog::downcast_config::<P::Config>(config),
                 extension: extension::of::<P::Config>(config),
+                value_size: extension::value_size::<P::Config>(config),
                 bugs: BugSet::of(node.and_then(|node| node.bugs.as_ref()).unwrap_or(&plan.bugs)),
             }
         };

@@ -134,6 +134,15 @@ impl<R, H> Disk<R, H> {
         self.0.iter().flat_map(|drive| drive.pending.iter().map(|(_, write)| write))
     }
 
+    /// The records of the writes that are not durable yet.
+    pub(crate) fn pending_records(&self) -> impl Iterator<Item = &R> {
+        self.pending().flat_map(|write| match write {
+            Write::Append(record) => std::slice::from_ref(record),
+            Write::Rewrite(records) => records,
+            Write::Truncate { .. } => &[],
+        })
+    }
+
     /// Asserts Little's law for the pending writes at the end of the run.
     pub(crate) fn close(&self, name: &str, now: SimTime) {
         if let Some(drive) = &self.0 {

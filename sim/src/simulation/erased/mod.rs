@@ -155,6 +155,14 @@ impl<P: Protocol> Host<Erased> for Adapter<'_, P> {
         Some(Rc::new(P::salvage(borrow(&**written), defect)?))
     }
 
+    fn values_in_record(&self, record: &Rc<dyn Value>) -> u64 {
+        P::values_in_record(borrow(&**record))
+    }
+
+    fn value_size(&self, node: NodeId) -> u64 {
+        self.direct.value_size(node)
+    }
+
     fn begin_call(
         &mut self,
         call: CallId,

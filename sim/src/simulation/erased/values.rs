@@ -139,6 +139,7 @@ pub(crate) type AnyMessage = WithKind<dyn DynMessage>;
 pub(crate) trait DynMessage: Any + Debug {
     fn boxed_clone(&self) -> Box<dyn DynMessage>;
     fn wire_size(&self) -> u32;
+    fn values(&self) -> u64;
     fn identifier(&self) -> u64;
     fn skips_connection(&self) -> bool;
     fn stream_id(&self) -> Option<StreamId>;
@@ -164,6 +165,10 @@ impl<M: Debug> Debug for Slot<M> {
 impl<M: Message> DynMessage for Slot<M> {
     fn boxed_clone(&self) -> Box<dyn DynMessage> {
         Box::new(Slot(self.0.clone()))
+    }
+
+    fn values(&self) -> u64 {
+        self.message().value_count()
     }
 
     fn wire_size(&self) -> u32 {
@@ -226,6 +231,10 @@ impl Clone for AnyMessage {
 impl Message for AnyMessage {
     fn size(&self) -> u32 {
         self.body.wire_size()
+    }
+
+    fn value_count(&self) -> u64 {
+        self.body.values()
     }
 
     fn quote(&self) -> u64 {
