@@ -78,6 +78,9 @@ impl Monitor<Event> for TermsGrow {
             }
             Event::Restored { term, base, .. } => {
                 *commit = (base.index, note.reference());
+                if term >= durable_term.0 {
+                    return Ok(()); // After a kill, the term may come from the page cache.
+                }
                 (term, None)
             }
             Event::FoundDamage { .. } => {
@@ -139,6 +142,7 @@ mod tests {
             (0, committed(2, 3)),
             (1, Event::Committed { index: 1, term: 4, leader: false }),
             (1, restored(&[3])),
+            (1, restored(&[2])), // a crash lost what a killed process had left in the page cache
         ];
         assert_eq!(feed(&INVARIANT, &events), Ok(()));
     }
