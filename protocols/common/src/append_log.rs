@@ -31,6 +31,14 @@ impl Machine for AppendLog {
         }
     }
 
+    fn stored_values(&self) -> u64 {
+        self.logs.values().map(|log| log.len() as u64).sum()
+    }
+
+    fn values_in_reply(reply: &Reply) -> u64 {
+        u64::from(matches!(reply, Reply::Last(Some(_))))
+    }
+
     fn read(&self, operation: &Operation) -> Option<Reply> {
         let Operation::Read { key } = operation else { return None };
         let log = self.logs.get(key);

@@ -39,6 +39,14 @@ impl Machine for KeyValue {
         self.values.values().map(|value| 16 + 8 * value.tokens().len() as u64).sum()
     }
 
+    fn stored_values(&self) -> u64 {
+        self.values.values().map(|value| value.tokens().len() as u64).sum()
+    }
+
+    fn values_in_reply(reply: &Reply) -> u64 {
+        if let Reply::Value(value) = reply { value.tokens().len() as u64 } else { 0 }
+    }
+
     fn read(&self, operation: &Operation) -> Option<Reply> {
         let Operation::Get { key } = operation else { return None };
         Some(Reply::Value(self.values.get(key).cloned().unwrap_or_default()))

@@ -21,12 +21,15 @@
 //! - **Staying in a minority partition.** Followers keep naming a leader that cannot commit. The
 //!   client therefore ignores a hint to the server that last timed out, and tries the next server.
 //!
-//! The client retries indefinitely. The caller decides how long to wait.
+//! The client retries until its deadline, or indefinitely if it has none.
 
+use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::protocol::{NodeId, Protocol};
-use rehearsal_sim::time::{Span, SpanRange};
+use rehearsal_sim::record::WarningKind;
+use rehearsal_sim::service::Outcome;
+use rehearsal_sim::time::{LocalTime, Span, SpanRange};
 use rehearsal_sim::view::View;
 
 use crate::events::consensus::Voter;
@@ -48,6 +51,24 @@ pub trait LeaderBased<M: Machine>: Protocol<Service = M::Service> {
     /// Returns the request timeout, and the range of the initial backoff that applies when the
     /// client cannot find a leader.
     fn patience(config: &Self::Config) -> (Span, SpanRange);
+    /// Returns the time after which an operation ends with an unknown outcome. Not a stable API.
+    #[doc(hidden)]
+    fn call_deadline(_fx: &Effects<'_, Self>) -> Option<Span> {
+        None
+    }
+}
+
+/// Warns if servers had long queues while most of their requests were retries. Not a stable API.
+#[doc(hidden)]
+pub fn warn_about_retry_storm(run: &mut Assessment) {
+    let useful = ["entries_appended", "read_by_round", "read_by_lease"].map(|it| run.metric(it));
+    if run.metric("processor_queue_max") >= 100
+        && run.metric("retries") > 10 * useful.iter().sum::<i64>()
+    {
+        let text =
+            "client retries overloaded the servers (set `deadline`, or raise `request_timeout`)";
+        run.warn_as(WarningKind::Fault, text);
+    }
 }
 
 /// The maximum number of consecutive redirects or refusals before the client backs off.
@@ -88,6 +109,17 @@ struct PendingOperation<M: Machine> {
     backoffs: u32,
     /// The server that last timed out or refused the request. Redirects to it are not followed.
     unresponsive: Option<NodeId>,
+    /// When the client gives up.
+    deadline: Option<LocalTime>,
+}
+
+impl<M: Machine> PendingOperation<M> {
+    /// Shortens a wait so that it ends by the deadline.
+    fn limit(&self, wait: SpanRange, now: LocalTime) -> SpanRange {
+        let Some(deadline) = self.deadline else { return wait };
+        let left = Span(deadline.0.saturating_sub(now.0));
+        SpanRange { lo: wait.lo.min(left), hi: wait.hi.min(left) }
+    }
 }
 
 impl<M: Machine> LeaderClient<M> {
@@ -123,6 +155,8 @@ impl<M: Machine> LeaderClient<M> {
             hops: 0,
             backoffs: 0,
             unresponsive: None,
+            deadline: P::call_deadline(fx)
+                .map(|limit| LocalTime(fx.now().0.saturating_add(limit.0))),
         });
         self.send_request(slot, fx);
     }
@@ -150,10 +184,10 @@ impl<M: Machine> LeaderClient<M> {
         pending.target = Some(self.leader);
         let operation = pending.operation.clone();
         fx.send(self.leader, P::request(session, *serial, operation));
-        fx.arm(P::retry(slot), P::patience(fx.config()).0);
+        fx.arm(P::retry(slot), pending.limit(P::patience(fx.config()).0.into(), fx.now()));
     }
 
-    /// Handles the retry timer, which ends either a request timeout or a backoff.
+    /// Handles the retry timer, which ends a request timeout, a backoff or the whole operation.
     ///
     /// After a timeout, the client moves on to the next server only if the one that timed out is
     /// still the presumed leader. Otherwise, ten concurrent timeouts would skip ten servers.
@@ -163,6 +197,11 @@ impl<M: Machine> LeaderClient<M> {
         pending.unresponsive = pending.target.or(pending.unresponsive);
         if pending.target == Some(self.leader) {
             self.leader = server_after(self.leader, fx);
+        }
+        if pending.deadline.is_some_and(|deadline| fx.now() >= deadline) {
+            fx.reply(pending.call, Outcome::Unknown);
+            self.slots[slot as usize].pending = None;
+            return self.free.push(slot);
         }
         fx.count("retries", 1);
         self.send_request(slot, fx);
@@ -226,7 +265,8 @@ impl<M: Machine> LeaderClient<M> {
     fn retry_later<P: LeaderBased<M>>(&mut self, slot: u32, fx: &mut Effects<'_, P>) {
         let Some(pending) = &mut self.slots[slot as usize].pending else { return };
         pending.target = None;
-        fx.arm(P::retry(slot), backoff(P::patience(fx.config()), pending.backoffs));
+        let wait = backoff(P::patience(fx.config()), pending.backoffs);
+        fx.arm(P::retry(slot), pending.limit(wait, fx.now()));
         pending.backoffs += 1;
     }
 

@@ -8,7 +8,7 @@
 use std::fmt::Debug;
 use std::hash::Hash;
 
-use rehearsal_sim::service::Service;
+use rehearsal_sim::service::{Sequential, Service};
 
 /// A deterministic state machine that implements a [`Service`].
 pub trait Machine: Clone + Debug + Default + Eq + Hash + 'static {
@@ -42,6 +42,24 @@ pub trait Machine: Clone + Debug + Default + Eq + Hash + 'static {
     /// The encoded size of an operation, in bytes.
     fn size(_operation: &OperationOf<Self>) -> u32 {
         24
+    }
+
+    /// The number of application values in this state, for `value_size`. Not a stable API.
+    #[doc(hidden)]
+    fn stored_values(&self) -> u64 {
+        0
+    }
+
+    /// Like [`Machine::stored_values`], for an operation. Not a stable API.
+    #[doc(hidden)]
+    fn values_in_operation(operation: &OperationOf<Self>) -> u64 {
+        u64::from(!<Self::Service as Service>::Model::is_read(operation))
+    }
+
+    /// Like [`Machine::stored_values`], for a reply. Not a stable API.
+    #[doc(hidden)]
+    fn values_in_reply(_reply: &ReplyOf<Self>) -> u64 {
+        0
     }
 }
 

@@ -28,6 +28,7 @@
 //! Bug::VoteNotPersisted, self.voted_for, None)` means `self.voted_for`.
 
 mod ballots;
+mod call_settings;
 pub mod invariants;
 pub mod multi_paxos;
 pub mod naive_broadcast;

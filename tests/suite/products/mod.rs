@@ -1,10 +1,12 @@
 //! Comparisons with HAProxy, nginx, etcd, ZooKeeper, Kafka and Flink.
 
 mod balancing;
+mod consensus;
 mod consul;
 mod dataflow;
 mod differential;
 mod etcd;
+mod etcd_server;
 mod kafka;
 mod operations;
 mod pipeline;

@@ -52,8 +52,12 @@ fn the_simulation_agrees_and_each_page_has_the_current_figures() {
     let output: Value = serde_json::from_str(&output).unwrap();
     let recordings = output["recordings"].as_array().unwrap();
     assert_eq!(recordings.len(), library::RECORDINGS.len());
-    for protocol in ["kafka", "dataflow", "pipeline", "cassandra", "hadoop", "zookeeper"] {
-        let page = if protocol == "dataflow" { "streams" } else { protocol };
+    for protocol in ["kafka", "dataflow", "pipeline", "cassandra", "hadoop", "zookeeper", "raft"] {
+        let page = match protocol {
+            "dataflow" => "streams",
+            "raft" => "etcd",
+            other => other,
+        };
         let mut table =
             "| Behaviour | Metric | Real | Ours | Version |\n|---|---|--:|--:|---|\n".to_owned();
         let mut reasons = String::new();

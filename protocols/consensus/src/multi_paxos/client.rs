@@ -8,6 +8,7 @@ use rehearsal_sim::protocol::Input;
 use rehearsal_sim::time::{Span, SpanRange};
 use rehearsal_sim::view::View;
 
+use super::config::Settings;
 use super::{Config, Fx, Message, MultiPaxos, Role, Timer};
 
 /// A client node.
@@ -26,6 +27,9 @@ impl<M: Machine> LeaderBased<M> for MultiPaxos<M> {
     }
     fn patience(config: &Config) -> (Span, SpanRange) {
         (config.request_timeout, config.redirect_backoff)
+    }
+    fn call_deadline(fx: &Fx<'_, M>) -> Option<Span> {
+        fx.config_extension::<Settings>()?.deadline
     }
 }
 

@@ -4,6 +4,7 @@
 use rehearsal_protocols_common::limits;
 use rehearsal_protocols_common::quorum::Quorums;
 use rehearsal_protocols_common::retry::log_uniform;
+use rehearsal_sim::data_units::Size;
 use rehearsal_sim::extension::{ConfigExtension, Extension};
 use rehearsal_sim::protocol::{self, ConfigDiagnostic};
 use rehearsal_sim::random::Stream;
@@ -76,20 +77,37 @@ impl Default for Config {
 /// The settings that the released [`Config`] lacks.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Batching {
+pub(super) struct Settings {
     /// Whether requests wait and form a batch while `max_in_flight / max_batch` batches are in
     /// flight. Otherwise the leader proposes each request at once. Default true.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) batching: Option<bool>,
+    /// Time after which a client gives up on an operation, whose outcome is then unknown. It
+    /// includes all retries. Default: none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("x-shortest" = "1us"))]
+    pub(super) deadline: Option<Span>,
+    /// Size of each written value, such as "64KiB". Requests, log entries, reads and snapshots then
+    /// use `network.bandwidth` and `disk.bandwidth`. At most 1GiB. Default: negligible.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) value_size: Option<Size>,
 }
 
-impl ConfigExtension for Batching {
+impl ConfigExtension for Settings {
     type Base = Config;
+
+    fn review(&self, _: &Config) -> Vec<ConfigDiagnostic> {
+        crate::call_settings::review(self.deadline, self.value_size)
+    }
+
+    fn value_size(&self) -> u64 {
+        self.value_size.map_or(0, |size| size.0)
+    }
 }
 
 impl protocol::Config for Config {
     fn extension() -> Option<Extension<Config>> {
-        Some(Extension::of::<Batching>())
+        Some(Extension::of::<Settings>())
     }
 
     fn review(&self, round_trip: Span) -> Vec<ConfigDiagnostic> {

@@ -19,6 +19,14 @@ pub enum Value<M: Machine> {
 }
 
 impl<M: Machine> Value<M> {
+    /// Returns the number of application values, for `value_size`.
+    pub(super) fn value_count(&self) -> u64 {
+        match self {
+            Value::Noop => 0,
+            Value::Request(request) => M::values_in_operation(&request.operation),
+        }
+    }
+
     /// Returns a stable digest of the value, which invariants use to compare values.
     pub fn digest(&self) -> u64 {
         match self {

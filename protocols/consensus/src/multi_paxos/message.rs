@@ -134,6 +134,23 @@ impl<M: Machine> protocol::Message for Message<M> {
         body.saturating_add(48)
     }
 
+    fn value_count(&self) -> u64 {
+        let stored = |snapshot: &Snapshot<M>| snapshot.replica.machine().stored_values();
+        match self {
+            Message::Promise { accepted, snapshot, .. } => {
+                let values = accepted.iter().map(|(_, proposal)| proposal.value.value_count());
+                values.chain(snapshot.as_deref().map(stored)).sum()
+            }
+            Message::Accept { values, .. } => {
+                values.as_slice().iter().map(|value| value.value_count()).sum()
+            }
+            Message::Install { snapshot, .. } => stored(snapshot),
+            Message::Request(request) => M::values_in_operation(&request.operation),
+            Message::Response { reply, .. } => M::values_in_reply(reply),
+            _ => 0,
+        }
+    }
+
     fn digest(&self, digest: &mut Digest) {
         let mut words = |words: &[u64]| words.iter().for_each(|word| digest.word(*word));
         match self {

@@ -85,6 +85,7 @@ mod vocabulary;
 use std::fmt;
 use std::sync::Arc;
 
+use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::invariant::Invariant;
 use rehearsal_sim::kinds;
@@ -226,6 +227,7 @@ impl<M: Machine> Protocol for MultiPaxos<M> {
             Uses::default()
                 .on(Feature::Disk, &[Role::Server])
                 .with(Feature::Keys)
+                .hint(Feature::RequestSize, crate::call_settings::SIZE_HINT)
                 .leader(&["leader"]),
         )
     }
@@ -242,6 +244,18 @@ impl<M: Machine> Protocol for MultiPaxos<M> {
             MultiPaxos::Server(server) => server.step(input, fx),
             MultiPaxos::Client(client) => client.step(input, fx),
         }
+    }
+
+    fn values_in_record(record: &Record<M>) -> u64 {
+        match record {
+            Record::Promised(_) => 0,
+            Record::Accepted { proposal, .. } => proposal.value.value_count(),
+            Record::Snapshot(snapshot) => snapshot.replica.machine().stored_values(),
+        }
+    }
+
+    fn assess(_: &Config, run: &mut Assessment) {
+        rehearsal_protocols_common::leader_client::warn_about_retry_storm(run);
     }
 
     fn standing(&self) -> NodeStatus {

@@ -9,6 +9,7 @@ use rehearsal_sim::time::{Span, SpanRange};
 use rehearsal_sim::view::View;
 
 use crate::raft::operator::Operator;
+use crate::raft::settings::Settings;
 use crate::raft::{Config, Fx, Message, Raft, Role, Timer};
 
 /// A client node.
@@ -31,6 +32,9 @@ impl<M: Machine> LeaderBased<M> for Raft<M> {
     fn patience(config: &Config) -> (Span, SpanRange) {
         (config.request_timeout, config.redirect_backoff)
     }
+    fn call_deadline(fx: &Fx<'_, M>) -> Option<Span> {
+        fx.config_extension::<Settings>()?.deadline
+    }
 }
 
 impl<M: Machine> Client<M> {
@@ -44,21 +48,6 @@ impl<M: Machine> Client<M> {
         match input {
             Input::Call { id, operation } => self.leader_client.on_call(id, operation, fx),
             Input::Timer(Timer::Retry(slot)) => self.leader_client.on_retry(slot, fx),
-            Input::Timer(Timer::Plan) => {
-                if let Some(operator) = &mut self.operator {
-                    operator.on_timer(fx);
-                }
-            }
-            Input::Message { from, body: Message::AdminDone { step } } => {
-                if let Some(operator) = &mut self.operator {
-                    operator.on_done(from, step, fx);
-                }
-            }
-            Input::Message { from, body: Message::AdminRedirect { step, leader } } => {
-                if let Some(operator) = &mut self.operator {
-                    operator.on_redirect(from, step, leader, fx);
-                }
-            }
             Input::Message { from, body: Message::Response { session, serial, reply } } => {
                 self.leader_client.on_response(from, (session, serial), reply, fx);
             }
@@ -66,10 +55,7 @@ impl<M: Machine> Client<M> {
                 self.leader_client.on_redirect(from, (session, serial), leader, fx);
             }
             Input::Refused { to, .. } => self.leader_client.on_refusal(to, fx),
-            // Clients ignore the timers and messages of servers, and never write to disk.
-            Input::Timer(Timer::Election | Timer::Heartbeat)
-            | Input::Message { .. }
-            | Input::WriteFailed { .. } => {}
+            other => self.operator.iter_mut().for_each(|operator| operator.step(&other, fx)),
         }
     }
 

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::raft::admin_plan::{ServerName, Step};
 use crate::raft::initial_logs::{self, InitialLogs};
-use crate::raft::profile::ProfileConfig;
+use crate::raft::settings::Settings;
 
 /// Raft settings. "Section" refers to the Raft paper (Ongaro & Ousterhout 2014), and "thesis" to
 /// Ongaro's dissertation.
@@ -174,7 +174,7 @@ impl Default for Config {
 
 impl protocol::Config for Config {
     fn extension() -> Option<Extension<Config>> {
-        Some(Extension::of::<ProfileConfig>())
+        Some(Extension::of::<Settings>())
     }
 
     fn review(&self, round_trip: Span) -> Vec<ConfigDiagnostic> {

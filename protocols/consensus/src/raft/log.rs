@@ -29,6 +29,14 @@ pub enum Command<M: Machine> {
 }
 
 impl<M: Machine> Command<M> {
+    /// Returns the number of application values, for `value_size`.
+    pub(super) fn value_count(&self) -> u64 {
+        match self {
+            Command::Apply { operation, .. } => M::values_in_operation(operation),
+            Command::Noop | Command::Configure(_) => 0,
+        }
+    }
+
     /// Returns a stable digest of the command, which invariants use to compare logs.
     pub fn digest(&self) -> u64 {
         match self {

@@ -212,6 +212,17 @@ impl<M: Machine> protocol::Message for Message<M> {
         })
     }
 
+    fn value_count(&self) -> u64 {
+        match self {
+            Message::AppendEntries { entries, .. } => {
+                entries.as_slice().iter().map(|entry| entry.command.value_count()).sum()
+            }
+            Message::Request { operation, .. } => M::values_in_operation(operation),
+            Message::Response { reply, .. } => M::values_in_reply(reply),
+            _ => 0, // The length of a snapshot's chunk includes its values.
+        }
+    }
+
     fn digest(&self, digest: &mut Digest) {
         let mut words = |words: &[u64]| words.iter().for_each(|word| digest.word(*word));
         match self {

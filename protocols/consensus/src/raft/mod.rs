@@ -128,7 +128,7 @@
 //! | `plan` with `members`, `membership` | Adds and removes voters | `membership.rs` | Section 6; thesis 4 | `members-change`, `removed-server`, `removed-and-needed` |
 //! | `plan` with `transfer` | Leadership transfer | `transfer.rs` | thesis 3.10 | `transfer-under-load` |
 //! | `initial_logs` | Servers start with divergent logs | `storage.rs` | Figure 7 | `figure-7` |
-//! | `profile` | etcd's tick-based timers | `ticks.rs` | etcd 3.4 | |
+//! | `profile` | etcd's timers, server and client | `ticks.rs`, `etcd.rs`, `../etcd/` | etcd 3.4 and 3.7 | `etcd-restart` |
 //!
 //! With `pre_vote` or `leader_stickiness`, a server can have a higher term than the active leader.
 //! It rejects the leader's entries, and the leader steps down on seeing that term.
@@ -144,13 +144,14 @@
 //! - After a failed write, the server exits and recovers from its disk (Rebello et al., *Can
 //!   Applications Recover from fsync Failures?*, USENIX ATC 2020).
 //! - A *wiped* disk is indistinguishable from a new one. A wiped server that rejoins under its old
-//!   identity can violate safety.
+//!   identity can violate safety. Only the next leader refills it, because `matchIndex` never falls.
 
 pub mod admin_plan;
 pub mod bugs;
 #[doc(hidden)]
 pub mod client;
 pub mod config;
+mod etcd;
 pub mod initial_logs;
 pub mod invariants;
 #[doc(hidden)]
@@ -160,11 +161,11 @@ mod missing_quorum;
 mod operator;
 #[doc(hidden)]
 pub mod probes;
-mod profile;
 mod quorum_index;
 mod removal;
 #[doc(hidden)]
 pub mod server;
+mod settings;
 #[doc(hidden)]
 pub mod snapshot;
 mod ticker;
@@ -302,6 +303,7 @@ impl<M: Machine> Protocol for Raft<M> {
         "elections",
         "elections_started",
         "entries_appended",
+        "plan_steps_finished",
         "redirects",
         "refusals",
         "retries",
@@ -330,13 +332,14 @@ impl<M: Machine> Protocol for Raft<M> {
             Uses::default()
                 .on(Feature::Disk, &[Role::Server])
                 .with(Feature::Keys)
+                .hint(Feature::RequestSize, crate::call_settings::SIZE_HINT)
                 .leader(&["leader"]),
         )
     }
 
     fn boot(boot: Boot<'_, Raft<M>>, fx: &mut Fx<'_, M>) -> Raft<M> {
         match boot.role {
-            Role::Server => Raft::Server(Server::boot(boot.disk, fx)),
+            Role::Server => Raft::Server(Server::new(fx).boot(boot.disk, fx)),
             Role::Client => Raft::Client(Client::boot(fx)),
         }
     }
@@ -363,7 +366,22 @@ impl<M: Machine> Protocol for Raft<M> {
     }
 
     fn assess(config: &Self::Config, run: &mut Assessment) {
-        run.scheduled("plan steps", config.plan.iter().map(|step| step.at));
+        operator::assess(&config.plan, run);
+        rehearsal_protocols_common::leader_client::warn_about_retry_storm(run);
+    }
+
+    fn assess_node(&self, run: &mut Assessment) {
+        if let Raft::Server(server) = self {
+            server.warn_if_not_refilled(run);
+        }
+    }
+
+    fn values_in_record(record: &Record<M>) -> u64 {
+        match record {
+            Record::Ballot { .. } => 0,
+            Record::Entry { entry, .. } => entry.command.value_count(),
+            Record::Snapshot(snapshot) => snapshot.replica.machine().stored_values(),
+        }
     }
 
     fn view(&self, view: &mut View) {
@@ -374,7 +392,11 @@ impl<M: Machine> Protocol for Raft<M> {
     }
 
     fn missing_quorum(reach: &Reachability<'_, Raft<M>>) -> Option<String> {
-        missing_quorum::explain(reach)
+        let all_vote = reach.config.initial_members.is_none() && reach.config.plan.is_empty();
+        missing_quorum::explain(reach, all_vote, &|id| match (reach.state)(id)? {
+            Raft::Server(server) => Some(server),
+            Raft::Client(_) => None,
+        })
     }
 
     fn define_metrics(metrics: &mut MetricDefinitions) {

@@ -13,13 +13,15 @@
 
 use rehearsal_protocols_common::configuration::Members;
 use rehearsal_protocols_common::state_machine::Machine;
-use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::assessment::Assessment;
+use rehearsal_sim::protocol::{Input, NodeId};
+use rehearsal_sim::record::WarningKind;
 use rehearsal_sim::time::Span;
 use rehearsal_sim::view::View;
 
 use super::client::server_after;
-use crate::raft::admin_plan::AdminRequest;
-use crate::raft::{Fx, Message, Role, Timer};
+use crate::raft::admin_plan::{AdminRequest, Step};
+use crate::raft::{Fx, Message, Raft, Role, Timer};
 
 /// The operator's progress through the plan.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -45,6 +47,20 @@ impl Operator {
         Some(operator)
     }
 
+    /// Handles the operator's timer and replies, and ignores any other input.
+    pub(super) fn step<M: Machine>(&mut self, input: &Input<Raft<M>>, fx: &mut Fx<'_, M>) {
+        match *input {
+            Input::Timer(Timer::Plan) => self.on_timer(fx),
+            Input::Message { from, body: Message::AdminDone { step } } => {
+                self.on_done(from, step, fx)
+            }
+            Input::Message { from, body: Message::AdminRedirect { step, leader } } => {
+                self.on_redirect(from, step, leader, fx);
+            }
+            _ => {}
+        }
+    }
+
     /// Skips to the latest step that is due, abandoning earlier ones.
     fn skip_overdue<M: Machine>(&mut self, fx: &Fx<'_, M>) {
         let due = (0u64..).zip(&fx.config().plan).filter(|(_, step)| step.at.0 <= fx.now().0);
@@ -63,7 +79,7 @@ impl Operator {
     }
 
     /// Submits the current step. If the previous request timed out, tries the next server.
-    pub(super) fn on_timer<M: Machine>(&mut self, fx: &mut Fx<'_, M>) {
+    fn on_timer<M: Machine>(&mut self, fx: &mut Fx<'_, M>) {
         self.skip_overdue(fx);
         let Some(step) = position(self.step).and_then(|position| fx.config().plan.get(position))
         else {
@@ -87,7 +103,7 @@ impl Operator {
     }
 
     /// Schedules a retry at the suggested leader, or at the next server if none is suggested.
-    pub(super) fn on_redirect<M: Machine>(
+    fn on_redirect<M: Machine>(
         &mut self,
         from: NodeId,
         step: u64,
@@ -103,8 +119,13 @@ impl Operator {
     }
 
     /// Moves on to the next step if the leader has completed the current one.
-    pub(super) fn on_done<M: Machine>(&mut self, from: NodeId, step: u64, fx: &mut Fx<'_, M>) {
+    fn on_done<M: Machine>(&mut self, from: NodeId, step: u64, fx: &mut Fx<'_, M>) {
         if step == self.step {
+            // Only its target completes a transfer. Any other server has aborted it.
+            let target = position(step).and_then(|at| fx.config().plan.get(at)?.transfer);
+            if target.is_none_or(|target| target.node() == from) {
+                fx.count("plan_steps_finished", 1);
+            }
             self.leader = from;
             self.next_step(fx);
         }
@@ -120,6 +141,18 @@ impl Operator {
     pub(super) fn view(&self, view: &mut View) {
         view.field("plan_steps_done", self.step);
     }
+}
+
+/// Warns about the steps that were due and did not finish.
+pub(super) fn assess(plan: &[Step], run: &mut Assessment) {
+    run.scheduled("plan steps", plan.iter().map(|step| step.at));
+    let due = plan.iter().filter(|step| step.at < run.elapsed().min(run.duration())).count() as u64;
+    let text = match due.saturating_sub(run.metric("plan_steps_finished").unsigned_abs()) {
+        0 => return,
+        _ if plan.len() == 1 => "the plan's step did not finish".to_owned(),
+        unfinished => format!("{unfinished} of {} plan steps did not finish", plan.len()),
+    };
+    run.warn_as(WarningKind::Fault, &text);
 }
 
 fn position(step: u64) -> Option<usize> {

@@ -9,7 +9,7 @@ use std::ops::Range;
 use rehearsal_protocols_common::state_machine::Machine;
 use rehearsal_sim::time::{LocalTime, Span};
 
-use super::profile::ProfileConfig;
+use super::settings::Settings;
 use super::{Config, Fx};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -31,7 +31,7 @@ pub(super) fn election_ticks(config: &Config) -> Range<u64> {
 impl Ticker {
     /// Starts a ticker with a random phase, or returns `None` if no `profile` is set.
     pub(super) fn start<M: Machine>(fx: &mut Fx<'_, M>) -> Option<Ticker> {
-        fx.config_extension::<ProfileConfig>()?.profile?;
+        fx.config_extension::<Settings>()?.profile?;
         let interval = fx.config().heartbeat.0;
         let mut ticker = Ticker { interval, phase: fx.pick(interval), timeout: 0 };
         ticker.randomize_timeout(fx);
@@ -49,6 +49,11 @@ impl Ticker {
     pub(super) fn after(self, now: LocalTime, ticks: u64) -> Span {
         let since_tick = now.0.saturating_add(self.phase) % self.interval;
         Span(ticks.saturating_mul(self.interval) - since_tick)
+    }
+
+    /// Returns what is left of the election timeout if `elapsed` ticks have passed.
+    pub(super) fn remaining_timeout(self, now: LocalTime, elapsed: u64) -> Span {
+        self.after(now, self.timeout.saturating_sub(elapsed).max(1))
     }
 
     pub(super) fn election_timeout(self, now: LocalTime) -> Span {

@@ -218,6 +218,12 @@ impl Protocol for Consul {
         replica::missing_quorum(reach)
     }
 
+    fn assess_node(&self, run: &mut Assessment) {
+        if let Self::Server(server) = self {
+            server.replica.raft.assess_node(run);
+        }
+    }
+
     fn assess(config: &config::Config, run: &mut Assessment) {
         match run.metric("session_expiry_ns_max") {
             0 => run.unchecked(&["session_expiry_ns"], "no session expired"),

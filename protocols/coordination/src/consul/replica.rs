@@ -22,7 +22,7 @@ pub(super) type Raft = raft::Raft<State>;
 
 #[derive(Debug)]
 pub(super) struct Replica {
-    raft: Raft,
+    pub(super) raft: Raft,
     pub(super) last_contact: Option<LocalTime>,
     /// The latest configuration in the log.
     pub(super) voters: Members,

@@ -83,6 +83,9 @@ impl protocol::Message for Message {
     fn size(&self) -> u32 {
         if let Message::Raft(inner) = self { inner.size() } else { 64 }
     }
+    fn value_count(&self) -> u64 {
+        if let Message::Raft(inner) = self { inner.value_count() } else { 0 }
+    }
     fn digest(&self, digest: &mut Digest) {
         match self {
             Message::Raft(inner) => inner.digest(digest),
@@ -188,7 +191,17 @@ impl Protocol for Controller {
 
     fn assess(config: &Self::Config, run: &mut Assessment) {
         run.needs_role("broker");
-        run.scheduled("plan steps", config.plan.iter().map(|step| step.at));
+        Raft::assess(config, run);
+    }
+
+    fn assess_node(&self, run: &mut Assessment) {
+        if let Controller::Raft(node) = self {
+            node.assess_node(run);
+        }
+    }
+
+    fn values_in_record(record: &Self::Record) -> u64 {
+        Raft::values_in_record(record)
     }
 
     fn view(&self, view: &mut View) {

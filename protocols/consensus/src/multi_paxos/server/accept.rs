@@ -25,7 +25,7 @@ use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::view::View;
 
 use super::{RoleState, Server, peers, quorums};
-use crate::multi_paxos::config::Batching;
+use crate::multi_paxos::config::Settings;
 use crate::multi_paxos::log::{Proposal, Value, Values};
 use crate::multi_paxos::{Bug, Fx, Message, Record, Role, Timer, probes};
 
@@ -109,7 +109,7 @@ impl<M: Machine> Server<M> {
         let RoleState::Leader(leader) = &mut self.role else { return };
         let (window, size) = (fx.config().max_in_flight as usize, fx.config().max_batch as usize);
         let is_batching =
-            fx.config_extension::<Batching>().and_then(|it| it.batching) != Some(false);
+            fx.config_extension::<Settings>().and_then(|it| it.batching) != Some(false);
         let mut count = leader.queue.len().min(window.saturating_sub(leader.open.len()));
         let first = leader.next_slot;
         if is_batching {

@@ -29,6 +29,7 @@ use rehearsal_sim::protocol::NodeId;
 
 use super::{RoleState, Server};
 use crate::raft::log::Log;
+use crate::raft::settings::Settings;
 use crate::raft::snapshot::Snapshot;
 use crate::raft::{Bug, Fx, Message, Record, probes};
 
@@ -65,7 +66,11 @@ impl<M: Machine> Server<M> {
         let replica =
             mutant!(fx, Bug::SessionsNotInSnapshot, self.replica.clone(), without_sessions());
         let configuration = self.membership.base().clone();
-        self.snapshot = Some(Arc::new(Snapshot::of(base, configuration, replica)));
+        let mut snapshot = Snapshot::of(base, configuration, replica);
+        if let Some(size) = fx.config_extension::<Settings>().and_then(|it| it.value_size) {
+            snapshot.size += size.0 * self.machine().stored_values();
+        }
+        self.snapshot = Some(Arc::new(snapshot));
         self.rewrite_disk(fx);
         fx.emit(Event::Snapshotted { base });
         fx.count("snapshots_taken", 1);

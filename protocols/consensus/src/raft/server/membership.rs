@@ -42,7 +42,7 @@ use crate::raft::{Bug, Fx, Message, Role, probes};
 /// The configurations in a server's snapshot and log, each with its log index.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Membership {
-    me: NodeId,
+    pub(super) me: NodeId,
     /// The initial configuration, or that of the snapshot.
     base: (u64, Configuration),
     /// The configurations in the log, oldest first.
@@ -81,12 +81,12 @@ impl Membership {
     }
 
     /// Returns the log index of the latest configuration.
-    fn latest_index(&self) -> u64 {
+    pub(super) fn latest_index(&self) -> u64 {
         self.later.last().map_or(self.base.0, |latest| latest.0)
     }
 
     /// Returns the configuration before the latest, or the latest if it is the only one.
-    fn previous(&self) -> &Configuration {
+    pub(super) fn previous(&self) -> &Configuration {
         let before = self.later.len().checked_sub(2).map(|position| &self.later[position].1);
         before.unwrap_or(&self.base.1)
     }
@@ -239,11 +239,12 @@ impl<M: Machine> Server<M> {
             return Members::default();
         };
         let is_announced = leader.announced_configuration >= self.membership.latest_index();
-        if is_announced && leader.change.is_none() {
+        let lasting = self.etcd.as_ref().map(|etcd| &etcd.learners).filter(|all| !all.is_empty());
+        let learners = leader.change.as_ref().map(|change| &change.target).or(lasting);
+        if is_announced && learners.is_none() {
             return voters;
         }
         let leaving = (!is_announced).then(|| self.membership.previous().all_voters());
-        let learners = leader.change.as_ref().map(|change| &change.target);
         let others = leaving.iter().chain(learners).flat_map(Members::iter);
         Members::of(voters.iter().chain(others))
     }
@@ -373,7 +374,11 @@ impl<M: Machine> Server<M> {
         }
     }
 
-    fn append_configuration(&mut self, configuration: Configuration, fx: &mut Fx<'_, M>) {
+    pub(super) fn append_configuration(
+        &mut self,
+        configuration: Configuration,
+        fx: &mut Fx<'_, M>,
+    ) {
         fx.count("configurations_appended", 1);
         self.append_and_replicate(Command::Configure(configuration), fx);
     }

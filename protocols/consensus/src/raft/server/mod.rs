@@ -24,6 +24,7 @@ mod storage;
 mod check_quorum;
 mod compaction;
 mod conflict_hints;
+mod etcd;
 mod membership;
 mod pipelining;
 mod pre_vote;
@@ -99,6 +100,8 @@ pub struct Server<M: Machine> {
     fixed_timeout: Option<Span>,
     /// The logical clock of the etcd profile. `None` if timers are exact.
     ticker: Option<Ticker>,
+    /// The state that etcd's Raft library adds. `None` unless an etcd member runs this server.
+    etcd: Option<Box<etcd::Library>>,
 }
 
 /// A server's role in its current term (Figure 4).

@@ -89,7 +89,7 @@ impl<M: Machine> Server<M> {
 
     /// Returns whether an entry of the current term is committed, so that the commit index covers
     /// everything that earlier leaders committed (thesis, 6.4, step 1).
-    fn has_committed_in_term(&self, fx: &Fx<'_, M>) -> bool {
+    pub(in crate::raft) fn has_committed_in_term(&self, fx: &Fx<'_, M>) -> bool {
         let is_own = self.log.term_at(self.commit_index) == Some(self.current_term);
         is_own || mutant!(fx, Bug::ReadBeforeOwnCommit, false, true)
     }

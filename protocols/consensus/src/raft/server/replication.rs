@@ -92,7 +92,7 @@ impl Leader {
     }
 
     /// Returns the first index that is neither acknowledged by `server` nor in flight to it.
-    fn next_to_send(&self, server: NodeId) -> u64 {
+    pub(super) fn next_to_send(&self, server: NodeId) -> u64 {
         let in_flight = self.in_flight[server.index()].back();
         in_flight.map_or(self.next_index[server.index()], |last| last + 1)
     }

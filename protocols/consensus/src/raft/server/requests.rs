@@ -101,6 +101,9 @@ impl<M: Machine> Server<M> {
             fx.emit(applied(is_executed, responds_to_client));
             if let (RoleState::Leader(leader), Some(reply)) = (&mut self.role, reply) {
                 leader.pending.remove(&session);
+                if self.etcd.is_some() {
+                    continue; // Extension: in etcd, the member that received the request responds.
+                }
                 fx.send(session.client, Message::Response { session, serial, reply });
             }
         }

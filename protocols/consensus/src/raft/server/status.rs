@@ -4,7 +4,9 @@ use rehearsal_protocols_common::configuration::Configuration;
 use rehearsal_protocols_common::disk::DAMAGED;
 use rehearsal_protocols_common::events::consensus::Voter;
 use rehearsal_protocols_common::state_machine::Machine;
-use rehearsal_sim::protocol::NodeStatus;
+use rehearsal_sim::assessment::Assessment;
+use rehearsal_sim::protocol::{NodeId, NodeStatus};
+use rehearsal_sim::record::WarningKind;
 use rehearsal_sim::sorted::SortedSet;
 use rehearsal_sim::view::View;
 
@@ -44,6 +46,21 @@ impl<M: Machine> Server<M> {
     /// Returns whether a correct server in this state would start elections.
     pub(in crate::raft) fn may_campaign(&self) -> bool {
         self.membership.is_promotable(self.commit_index)
+    }
+
+    /// Returns whether a follower's log is empty although it acknowledged entries to this leader.
+    pub(in crate::raft) fn has_lost_follower(&self, id: NodeId, follower: &Server<M>) -> bool {
+        follower.log.last_index() == 0
+            && matches!(&self.role, RoleState::Leader(leader) if leader.match_index[id.index()] > 0)
+    }
+
+    pub(in crate::raft) fn warn_if_not_refilled(&self, run: &mut Assessment) {
+        let is_empty = self.log.last_index() == 0 && self.followed_leader().is_some();
+        if is_empty && run.metric("disks_wiped") > 0 {
+            let me = Voter(self.membership.me);
+            let text = format!("{me} is still empty: only a new leader refills a wiped follower");
+            run.warn_as(WarningKind::Fault, &text);
+        }
     }
 
     pub(in crate::raft) fn view(&self, view: &mut View) {

@@ -55,27 +55,27 @@ impl<M: Machine> Server<M> {
     /// Starts a server as a follower, with the persistent state from `disk`. The commit index is
     /// volatile, so the server learns it again from the leader and reapplies its log.
     pub(in crate::raft) fn boot(
+        mut self,
         disk: &[RecoveredRecord<Record<M>>],
         fx: &mut Fx<'_, M>,
     ) -> Server<M> {
-        let mut server = Server::new(fx);
         if mutant!(fx, Bug::DamageIgnored, damage(disk) > 0, false) {
-            server.mark_disk_damaged(damage(disk), fx);
-            return server;
+            self.mark_disk_damaged(damage(disk), fx);
+            return self;
         }
-        server.recover(disk, fx);
-        server.configure_at_start(fx); // Extension: membership changes
-        server.fixed_timeout = planted::fixed_timeout(fx);
-        server.reset_election_timer(fx);
+        self.recover(disk, fx);
+        self.configure_at_start(fx); // Extension: membership changes
+        self.fixed_timeout = planted::fixed_timeout(fx);
+        self.reset_election_timer(fx);
         // Extension: treat the restart as contact from a leader. That leader's lease may depend on
         // a heartbeat that this server acknowledged just before it crashed.
-        server.record_leader_contact(fx);
-        planted::resume_leadership(&mut server, fx);
-        server
+        self.record_leader_contact(fx);
+        planted::resume_leadership(&mut self, fx);
+        self
     }
 
     /// Returns the state of a server on its first boot (Figure 2).
-    fn new(fx: &mut Fx<'_, M>) -> Server<M> {
+    pub(in crate::raft) fn new(fx: &mut Fx<'_, M>) -> Server<M> {
         Server {
             current_term: 0,
             voted_for: None,
@@ -93,6 +93,7 @@ impl<M: Machine> Server<M> {
             outgoing_snapshots: SortedMap::new(),
             fixed_timeout: None,
             ticker: Ticker::start(fx),
+            etcd: None,
         }
     }
 

@@ -56,14 +56,22 @@ impl<M: Machine> Server<M> {
     pub(super) fn continue_transfer(&mut self, fx: &mut Fx<'_, M>) {
         let (term, last_index) = (self.current_term, self.log.last_index());
         let RoleState::Leader(leader) = &mut self.role else { return };
-        let Some(LeadershipTransfer { to, since, requester }) = leader.transfer else { return };
+        let Some(LeadershipTransfer { to, since, .. }) = leader.transfer else { return };
         if fx.now().since(since) >= fx.config().election_timeout.hi {
-            leader.transfer = None;
-            fx.count(probes::TRANSFER_GIVEN_UP.name, 1);
-            fx.send(requester.0, Message::AdminDone { step: requester.1 });
+            self.abort_transfer(fx);
         } else if leader.match_index[to.index()] == last_index {
             leader.sent_timeout_now = true;
             fx.send(to, Message::TimeoutNow { term });
+        }
+    }
+
+    /// Gives up the transfer in progress, if there is one.
+    pub(super) fn abort_transfer(&mut self, fx: &mut Fx<'_, M>) {
+        if let RoleState::Leader(leader) = &mut self.role
+            && let Some(LeadershipTransfer { requester, .. }) = leader.transfer.take()
+        {
+            fx.count(probes::TRANSFER_GIVEN_UP.name, 1);
+            fx.send(requester.0, Message::AdminDone { step: requester.1 });
         }
     }
 

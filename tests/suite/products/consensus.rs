@@ -1,0 +1,77 @@
+//! What an operator asks of any replicated log: deadlines, value sizes and the outcome of a plan.
+
+use rehearsal::sim::record::RunVerdict;
+
+use super::etcd_server::{case, summary, warns};
+
+const PROTOCOLS: [&str; 4] = ["raft", "multi-paxos", "raft-log", "multi-paxos-log"];
+
+fn cluster(protocol: &str) -> String {
+    format!(
+        "protocol = '{protocol}'\nduration = '4s'\ncluster = {{ servers = 3, clients = 1 }}\n\
+         workload = {{ rate = '10/s', arrivals = 'constant', start = '1s', mix = {{ append = 1 }} }}"
+    )
+}
+
+#[test]
+fn a_client_gives_up_at_its_deadline() {
+    for protocol in PROTOCOLS {
+        let outage = "fault=[{ at='1950ms', kill='followers' }]";
+        let abandoned =
+            |set: &[&str]| summary(&cluster(protocol), set).metrics["operations_abandoned"];
+        assert_eq!(abandoned(&[outage]), 0);
+        // The calls from 2 s to 3.3 s.
+        assert_eq!(abandoned(&[outage, &format!("{protocol}.deadline=690ms")]), 14, "{protocol}");
+    }
+}
+
+#[test]
+fn a_value_crosses_two_links_and_one_disk() {
+    for protocol in PROTOCOLS {
+        let millis = |set: &[&str]| summary(&cluster(protocol), set).latency_ns.p50 / 1_000_000;
+        let size = format!("{protocol}.value_size=100kB");
+        let [link, disk] = ["network.bandwidth=20MB/s", "disk.bandwidth=25MB/s"];
+        let small = millis(&[link, disk]);
+        assert_eq!(
+            [millis(&[&size, link]) - small, millis(&[&size, disk]) - small],
+            [10, 4],
+            "{protocol}"
+        );
+    }
+}
+
+#[test]
+fn an_unfinished_step_is_reported() {
+    for (name, warning) in
+        [("add-unstarted", "step did not finish"), ("transfer-to-dead", "1 of 2 plan steps")]
+    {
+        assert!(warns(&case(name, &["raft.etcd_server=false"]), warning), "{name}");
+        assert!(
+            !warns(&case(name, &["raft.etcd_server=false", "fault=[]"]), "did not finish"),
+            "{name}"
+        );
+    }
+}
+
+#[test]
+fn a_follower_that_is_not_refilled_is_reported() {
+    let head = case("wiped-follower", &[]);
+    assert!(warns(&head, "n3 is still empty") && warns(&head, "stalled"));
+    let new_leader = "raft.plan=[{ at='1s', transfer='n1' }, { at='8s', transfer='n2' }]";
+    assert!(case("wiped-follower", &[new_leader]).warnings().is_empty());
+}
+
+#[test]
+#[ignore = "full tier"]
+fn a_deadline_prevents_a_retry_storm() {
+    let set = [
+        "raft.deadline=2s",
+        "raft.etcd_server=false",
+        "processor.cost.Request=2ms",
+        "duration=60s",
+        "expect=[]",
+    ];
+    let (limited, unlimited) = (case("quorum-loss", &set), case("quorum-loss", &set[1..]));
+    assert_eq!((limited.verdict, unlimited.verdict), (RunVerdict::Pass, RunVerdict::Fail));
+    assert!(warns(&unlimited, "retries") && !warns(&limited, "retries"));
+}
