@@ -16,5 +16,6 @@ if __name__ == "__main__":
         "cassandra": "clusters.cassandra.experiment",
         "hadoop": "clusters.hdfs.experiment",
         "zookeeper": "clusters.zookeeper.experiment",
+        "raft": "clusters.etcd.experiment",
     }
     sys.exit(main(sys.argv[1:], PRODUCTS))

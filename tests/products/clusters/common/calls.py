@@ -1,4 +1,4 @@
-"""Plans the calls of a `[workload]` for `CallDriver.java`, reads its log, and computes the common metrics."""
+"""Plans the calls of a `[workload]` for a client's call driver, reads its log, and computes the common metrics."""
 
 import itertools
 from collections import Counter

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 from .table import Table
 
-FATAL_KINDS = ("kill", "stop", "power_off")
+FATAL_KINDS = ("kill", "stop", "power_off", "wipe")
 NETWORK_KINDS = ("partition", "isolate")
 KINDS = (*FATAL_KINDS, "freeze", "restart", "rolling_restart", *NETWORK_KINDS)
 ALTERNATIVES = {

@@ -5,7 +5,7 @@ The namespaces have no names and no route to the outside. They vanish with their
 
 import ctypes
 import os
-from collections.abc import Collection, Iterable
+from collections.abc import Iterable, Mapping
 from typing import Self
 
 from .errors import Failure
@@ -85,11 +85,12 @@ class Network:
     def reconnect(self, host: str) -> None:
         self._filter_all("--delete", host)
 
-    def limit_bandwidth(self, hosts: Collection[str], bits_per_second: int) -> None:
-        """Limits each direction of each link between these hosts."""
-        for host in hosts:
+    def limit_bandwidth(self, limits: Mapping[tuple[str, str], int]) -> None:
+        """Limits the bits per second from each sender to each receiver."""
+        for host in {sender for sender, _ in limits}:
+            rates = {self.addresses[receiver]: rate for (sender, receiver), rate in limits.items() if sender == host}
             lines = ["qdisc add dev eth0 root handle 1: htb"]
-            for number, address in enumerate((self.addresses[peer] for peer in hosts), 1):
+            for number, (address, bits_per_second) in enumerate(rates.items(), 1):
                 lines += [
                     f"class add dev eth0 parent 1: classid 1:{number} htb rate {bits_per_second}bit quantum 65536",
                     f"filter add dev eth0 parent 1: protocol ip u32 match ip dst {address} flowid 1:{number}",

@@ -11,9 +11,11 @@ from pathlib import Path
 
 from .errors import Failure
 from .faults import Fault
+from .links import Links
 from .processes import read_line, send_line
 from .sandbox import Sandbox
 from .schedule import Schedule
+from .table import Table
 from .tools import find_tool, wait_until
 
 RECORDER = """
@@ -162,6 +164,22 @@ class ScheduleTest(unittest.TestCase):
         steps = [(kind, node) for node in ("n2", "n1") for kind in ("stop", "exit", "restart", "healthy")]
         self.assertEqual([(event.kind, event.node) for event in events], [*steps, ("rolled", "n1")])
         self.assertGreater(events[0].at, 0.5)
+
+    def test_a_wipe_follows_the_exit(self):
+        wiped, process = [], self.sandbox.nodes["n1"]
+        schedule = Schedule(self.sandbox, self, lambda node: wiped.append((node, process.returncode)))
+        schedule.run([Fault("wipe", 0, (("n1",),), None, 0)], 0.5)
+        self.assertEqual((wiped, schedule.down, schedule.terminated), ([("n1", -signal.SIGKILL)], {"n1"}, {process}))
+
+    @unittest.skipUnless(Path("/dev/net/tun").exists(), "no TUN device")
+    def test_a_link_delays_both_directions_and_can_be_cut(self):
+        table = Table({"network.link": [{"between": ["n1", "n2"], "latency": "30ms"}]})
+        Links(table, {"servers": self.NODES}).apply(self.sandbox)
+        began = time.monotonic()
+        self.assertTrue(self.reaches("n1", "n2"))
+        self.assertGreater(time.monotonic() - began, 0.06)
+        self.sandbox.network.block("n2", ["n1"])
+        self.assertFalse(self.reaches("n1", "n2"))
 
     def test_a_target_without_nodes_fails_the_run(self):
         self.assertRaisesRegex(Failure, "matched no node", self.inject, 60, Fault("kill", 0, (("leader",),)))

@@ -49,12 +49,14 @@ class Scenario:
         count = self.table.integer(f"cluster.{role}", default)
         return [f"{prefix or role.removesuffix('s')}{number}" for number in range(1, count + 1)]
 
-    def check_targets(self, known: Collection[str]) -> None:
+    def check_targets(self, known: Collection[str], wipeable: Collection[str] = ()) -> None:
         """Refuses faults whose targets are not among these nodes, roles and dynamic targets."""
         for index, fault in enumerate(self.faults):
             for name in fault.names:
                 if name not in known and (name, fault.kind) != ("others", "partition"):
                     raise Refusal(f"`fault[{index}]`: the recorder cannot target {name!r}; it knows {', '.join(known)}")
+                if fault.kind == "wipe" and name not in wipeable:
+                    raise Refusal(f"`fault[{index}]`: the recorder cannot wipe {name!r}")
 
     def check_all_applied(self) -> None:
         """Refuses the scenario if it has a key that nothing has read."""

@@ -54,17 +54,22 @@ class RunEnded(Exception):
 class Schedule:
     """The timeline of one run. Its clock starts when it is created."""
 
-    def __init__(self, sandbox: Sandbox, cluster: Cluster) -> None:
+    def __init__(self, sandbox: Sandbox, cluster: Cluster, wipe: Callable[[str], None] | None = None) -> None:
+        """`wipe` deletes a node's data, for a product that accepts that fault."""
         # The start of the run, as Java's `System.nanoTime` and `System.currentTimeMillis` count.
         self.zero_ns = time.monotonic_ns()
         self.zero_epoch_ms = time.time_ns() // 1_000_000
         self.events: list[Event] = []
+        # The nodes that a fault keeps down, even if they had no process, and the processes that faults have ended.
+        self.down: set[str] = set()
+        self.terminated: set[Process] = set()
         # The longest time by which a fault was late.
         self.delay = 0.0
         # The share of CPU time that the machine had to spare during `run`.
         self.idle = 0.0
         self._sandbox = sandbox
         self._cluster = cluster
+        self._wipe = wipe
         self._actions: list[tuple[float, Callable[[], object]]] = []
         self._ended = threading.Event()
         self._lock = threading.Lock()
@@ -169,6 +174,9 @@ class Schedule:
             if fault.kind == "power_off":
                 self._power_off(node)
             self._end_process(node, fault.grace)
+            if fault.kind == "wipe":
+                assert self._wipe
+                self._wipe(node)
             if fault.lasts is not None:
                 self.sleep(fault.lasts)
                 self._restart(node)
@@ -197,9 +205,11 @@ class Schedule:
                 self._note("power_off", node)
 
     def _end_process(self, node: str, grace: float) -> None:
+        self.down.add(node)
         if not self._sandbox.is_running(node):
             return
         process = self._sandbox.nodes[node]
+        self.terminated.add(process)
         if grace:
             self._note("stop", node)
             process.terminate()
@@ -211,6 +221,7 @@ class Schedule:
         self._note("exit", node)
 
     def _restart(self, node: str) -> None:
+        self.down.discard(node)
         with self._lock:
             if node in self._powered_off:
                 self._powered_off.remove(node)

@@ -121,6 +121,15 @@ class Table:
             raise self.refusal(key, f"expected a number of bytes, found {value!r}")
         return round(float(match[1]) * PREFIXES[match[2] or ""])
 
+    def optional_bandwidth(self, key: str) -> int | None:
+        """In bits per second."""
+        if not self.has(key):
+            return None
+        match = re.fullmatch(rf"({NUMBER}) ?([kMG]?)(bit|B)/s", self.text(key))
+        if not match or not float(match[1]):
+            raise self.refusal(key, 'expected a positive bandwidth such as "5MB/s"')
+        return round(float(match[1]) * PREFIXES[match[2]] * (8 if match[3] == "B" else 1))
+
     def names(self, key: str) -> tuple[str, ...]:
         """A string or a list of strings."""
         return self.as_names(key, self.value(key))

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from ..common.calls import CallPlan
 from ..common.errors import Refusal
 from ..common.scenario import Scenario
-from ..common.table import NUMBER, PREFIXES, Table, parse_duration
+from ..common.table import Table, parse_duration
 
 KINDS = ("read", "append")
 HADOOP_PREFIXES = ("dfs", "ha", "ipc")
@@ -80,16 +80,6 @@ def is_client_only(key: str) -> bool:
     return key in ("dfs.blocksize", "dfs.replication") or (key.startswith("dfs.client.") and "socket" not in key)
 
 
-def read_bandwidth(table: Table) -> int | None:
-    """In bits per second."""
-    if not table.has("network.bandwidth"):
-        return None
-    match = re.fullmatch(rf"({NUMBER}) ?([kMG]?)(bit|B)/s", table.text("network.bandwidth"))
-    if not match or not float(match[1]):
-        raise table.refusal("network.bandwidth", 'expected a positive bandwidth such as "5MB/s"')
-    return round(float(match[1]) * PREFIXES[match[2]] * (8 if match[3] == "B" else 1))
-
-
 def read_append(table: Table, block_size: int) -> dict[str, object]:
     """How the client appends. The pause is in milliseconds."""
     pause = "hadoop.append.pause"
@@ -113,7 +103,7 @@ class Plan:
         self.block_size = int(settings.setdefault("dfs.blocksize", str(128 << 20)))
         self.client_settings = {key: value for key, value in settings.items() if is_client_only(key)}
         self.servers = self._read_servers(scenario, {k: v for k, v in settings.items() if not is_client_only(k)})
-        self.bandwidth = read_bandwidth(table)
+        self.bandwidth = table.optional_bandwidth("network.bandwidth")
         self.input_files = table.integer("hadoop.input_blocks", 24, minimum=1)
         if self.input_files * self.block_size > MAX_INPUT_BYTES:
             raise table.refusal("hadoop.dfs.blocksize", "the recorder writes at most 1 GiB of input; lower this")

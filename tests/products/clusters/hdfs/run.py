@@ -1,5 +1,6 @@
 """One run of one or more scenarios on a cluster."""
 
+import itertools
 import time
 from collections.abc import Sequence
 
@@ -36,7 +37,8 @@ class HdfsRun:
         self._ask(processes, "warm-up s0")
         self._cluster.await_replication()
         if self._first.bandwidth:
-            sandbox.network.limit_bandwidth([*self._first.servers.nodes, *self._first.clients], self._first.bandwidth)
+            links = itertools.permutations([*self._first.servers.nodes, *self._first.clients], 2)
+            sandbox.network.limit_bandwidth(dict.fromkeys(links, self._first.bandwidth))
         self._start_up = time.monotonic() - began
         self._schedule = Schedule(sandbox, self)
         self._ask(processes, f"start {self._schedule.zero_ns}")

@@ -1,0 +1,1 @@
+"""Records `raft` scenarios on etcd."""
