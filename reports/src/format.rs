@@ -26,6 +26,11 @@ pub(crate) fn metric(metric: &MetricDefinition, value: i64) -> String {
 
 /// Formats a metric's [scaled](MetricDefinition::scaled) value with its unit.
 pub(crate) fn scaled(metric: &MetricDefinition, value: f64) -> String {
+    for (size, unit) in [(1e12, "TB"), (1e9, "GB"), (1e6, "MB")] {
+        if metric.unit == "bytes" && value.abs() >= size {
+            return format!("{}{NBSP}{unit}", rate(value / size));
+        }
+    }
     let unit = metric.printed_unit().map(|unit| format!("{NBSP}{unit}"));
     format_value(Unit::of(metric), value) + &unit.unwrap_or_default()
 }

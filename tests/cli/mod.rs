@@ -30,6 +30,7 @@ mod import;
 mod input_files;
 #[cfg(unix)]
 mod interrupts;
+mod large_state;
 mod leaks;
 #[cfg(unix)]
 mod maelstrom;

@@ -26,6 +26,7 @@ use rehearsal_sim::sorted::SortedSet;
 use rehearsal_sim::time::{LocalTime, Span};
 
 use super::channel::Outgoing;
+use super::large_state::DeclaredSnapshot;
 use super::message::Snapshot;
 use super::operator::State;
 use super::options::Options;
@@ -57,6 +58,7 @@ pub struct Barriers {
 pub struct PendingSnapshot {
     pub(super) checkpoint: u64,
     pub(super) snapshot: Snapshot,
+    pub(super) declared: Option<DeclaredSnapshot>,
     /// For a sink, the barrier's sequence number plus one. The upload waits until the external
     /// system has acknowledged all buffers below this number.
     pub(super) flushed: u64,
@@ -143,7 +145,7 @@ impl Task {
         } else {
             self.forward_barrier(barrier)
         };
-        let pending = self.build_snapshot(barrier.checkpoint, position, fx);
+        let pending = self.build_snapshot(barrier, position, fx);
         if fx.config().has_batches() {
             self.set_ingest_times(IngestTimes::default(), false);
         }
@@ -164,7 +166,7 @@ impl Task {
     /// The synchronous phase of a snapshot: copies the operator state and the channel counters.
     fn build_snapshot(
         &mut self,
-        checkpoint: u64,
+        Barrier { checkpoint, is_savepoint, .. }: Barrier,
         position: BarrierPosition,
         fx: &mut Fx<'_>,
     ) -> PendingSnapshot {
@@ -180,7 +182,9 @@ impl Task {
             unsent: position.overtaken,
         };
         let ready_at = self.pause_for_copy(fx);
-        PendingSnapshot { checkpoint, snapshot, flushed: position.next_number, ready_at }
+        let has_declared = Options::of(fx).task(&self.vertex(fx).name).state_bytes() > 0;
+        let declared = has_declared.then(|| DeclaredSnapshot::new(is_savepoint, fx));
+        PendingSnapshot { checkpoint, snapshot, declared, flushed: position.next_number, ready_at }
     }
 
     /// Starts tracking a newer checkpoint, and abandons any that is still waiting for barriers.
@@ -239,7 +243,7 @@ impl Task {
         if barrier.checkpoint > self.barriers.newest {
             self.begin_checkpoint(barrier.checkpoint);
             let position = self.overtake_outputs(barrier);
-            let mut pending = self.build_snapshot(barrier.checkpoint, position, fx);
+            let mut pending = self.build_snapshot(barrier, position, fx);
             self.save_unprocessed_input(&mut pending);
             self.barriers.recording = Some(pending);
         }

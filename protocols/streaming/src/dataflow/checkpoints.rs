@@ -11,6 +11,7 @@ use rehearsal_sim::time::{LocalTime, Span};
 
 use super::config::Mode;
 use super::coordinator::{Coordinator, Phase};
+use super::large_state::sizes::MB;
 use super::message::{Cut, Message, StoreRequest};
 use super::options::Options;
 use super::region::{Region, after, checkpoint_label};
@@ -35,6 +36,8 @@ struct Pending {
     is_triggering: bool,
     /// The tasks that have not acknowledged the checkpoint.
     missing: SortedSet<usize>,
+    /// The bytes of declared state that each task uploads.
+    sizes: SortedMap<usize, u64>,
 }
 
 /// The state of the periodic checkpoint timer. In Flink 2.3, only a job's first failure stops that
@@ -95,7 +98,8 @@ impl Coordinator {
         fx.stage(&checkpoint_label(checkpoint), "triggered");
         let (since, missing) = (fx.now(), (0..graph.tasks.len()).collect());
         let is_triggering = rpc_timeout < timeout;
-        let pending = Pending { cut, since, untriggered, is_triggering, missing };
+        let pending =
+            Pending { cut, since, untriggered, is_triggering, missing, sizes: SortedMap::new() };
         self.checkpoints.pending.insert(checkpoint, pending);
         if is_refused {
             self.abort_trigger(checkpoint, fx);
@@ -130,6 +134,7 @@ impl Coordinator {
         }
         if pending.missing.len() <= mutant!(fx, Bug::CompleteWithoutOne, 0, 1) {
             let (cut, duration) = (pending.cut.clone(), fx.now().since(pending.since));
+            pending.report_size(duration, fx);
             self.complete_checkpoint(cut, duration, fx);
         }
     }
@@ -342,6 +347,42 @@ impl Coordinator {
     }
 }
 
+/// Declared state.
+impl Coordinator {
+    /// Records the size of a task's upload, or repeats the outcome of its checkpoint.
+    pub(super) fn on_upload_size(
+        &mut self,
+        worker: NodeId,
+        checkpoint: u64,
+        (task, bytes): (usize, u64),
+        fx: &mut Fx<'_>,
+    ) {
+        if let Some(pending) = self.checkpoints.pending.get_mut(&checkpoint) {
+            pending.sizes.insert(task, bytes);
+            fx.gauge("checkpoint_bytes", pending.sizes.values().sum::<u64>().cast_signed());
+        } else if self.complete.is_some_and(|(complete, _)| complete >= checkpoint) {
+            self.repeat_completion(worker, fx);
+        } else if checkpoint < self.checkpoints.next && !self.checkpoints.is_writing() {
+            fx.send(worker, Message::Forget(checkpoint));
+        }
+    }
+}
+
+impl Pending {
+    /// Reports the declared state of a complete checkpoint.
+    fn report_size(&self, duration: Span, fx: &mut Fx<'_>) {
+        if self.sizes.is_empty() {
+            return;
+        }
+        let bytes: u64 = self.sizes.values().sum();
+        fx.series_max_level(&"job".into(), "Size of the last checkpoint (MB)", bytes.div_ceil(MB));
+        if fx.config().checkpointing.incremental && bytes < Options::of(fx).state_bytes() {
+            fx.gauge("incremental_bytes", bytes.cast_signed());
+            fx.gauge("incremental_ms", (duration.0 / 1_000_000).cast_signed());
+        }
+    }
+}
+
 /// Savepoints and high availability.
 impl Coordinator {
     pub(super) fn schedule_savepoint(&self, fx: &mut Fx<'_>) {
@@ -484,6 +525,9 @@ impl Checkpoints {
         fx.stage(&checkpoint_label(checkpoint), outcome);
         fx.gauge("checkpoint_ms", (fx.now().since(pending.since).0 / 1_000_000).cast_signed());
         fx.disarm(Timer::Expire(checkpoint));
+        if !pending.sizes.is_empty() && !pending.missing.is_empty() {
+            fx.broadcast(Role::Worker, Message::Forget(checkpoint));
+        }
         Some(pending.cut)
     }
 }

@@ -152,7 +152,8 @@ pub struct Checkpointing {
     ]))]
     pub tolerable_failures: u32,
     /// Upload only the state that changed since the previous checkpoint. Applies to `sum`
-    /// operators; other state is saved in full. Default `false` (Flink 2.3).
+    /// operators and `tasks.NAME.state_size`; other state is saved in full. Default
+    /// `false` (Flink 2.3).
     #[schemars(extend("x-requires" = {
         "interval": true, "/dataflow.execution": ["micro_batch", "batch"]
     }))]

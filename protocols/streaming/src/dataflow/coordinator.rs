@@ -9,6 +9,7 @@ use rehearsal_sim::time::{LocalTime, Span};
 use super::checkpoints::Checkpoints;
 use super::graph::Graph;
 use super::job::Sink;
+use super::large_state::StateMessage;
 use super::leader_election::{JOB_FAILED, JOB_FINISHED, RecoveryMetadata};
 use super::message::{Message, StoreAck, StoreRequest};
 use super::options::Options;
@@ -155,6 +156,9 @@ impl Coordinator {
         use Message::{Cancel, Deploy, Going, Trigger};
         if matches!(body, Deploy(_) | Going(_) | Cancel(_) | Trigger(_)) {
             self.workers.answered(from);
+        }
+        if let Some(StateMessage::Size { checkpoint, task, bytes }) = StateMessage::of(body) {
+            return self.on_upload_size(from, checkpoint, (task, bytes), fx);
         }
         match *body {
             Message::Here(process_id) => self.on_heartbeat(Process { node: from, process_id }, fx),

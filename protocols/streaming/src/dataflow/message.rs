@@ -8,6 +8,7 @@ use rehearsal_sim::protocol::{self, NodeId};
 use rehearsal_sim::simulation::Digest;
 use rehearsal_sim::time::LocalTime;
 
+use super::large_state::StateMessage;
 use super::leader_election::RecoveryMetadata;
 use super::operator::State;
 use super::record::{Buffer, ChannelCounters};
@@ -193,7 +194,8 @@ pub enum Message {
     /// Store to worker: the snapshot requested with `Get`.
     Got { checkpoint: u64, task: usize, snapshot: Arc<Snapshot> },
     /// Coordinator to stores: discard the snapshots of checkpoints before this one. Store to
-    /// worker: writing a snapshot of this checkpoint failed.
+    /// worker: writing a snapshot of this checkpoint failed. Coordinator to worker, in a job with
+    /// declared state: this checkpoint was aborted.
     Forget(u64),
     /// Coordinator to external sinks: the job has finished, so check its output against the oracle.
     Judge { salt: u64, savepoints: usize },
@@ -244,7 +246,9 @@ impl protocol::Message for Message {
         match self {
             Message::Records { buffer, .. } => buffer.size(),
             Message::Put(StoreRequest::Snapshot { snapshot, .. })
-            | Message::Got { snapshot, .. } => snapshot.size(),
+            | Message::Got { snapshot, .. } => {
+                snapshot.size() + StateMessage::of(self).map_or(0, StateMessage::payload)
+            }
             _ => 64,
         }
     }

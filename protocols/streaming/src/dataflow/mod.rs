@@ -73,6 +73,7 @@
 //! | Flow control and backpressure | `channel.rs`, `buffers.rs` |
 //! | Unaligned and at-least-once checkpoints | `barriers.rs` |
 //! | Incremental snapshots | `snapshots.rs`, `store.rs` |
+//! | State that is declared by its size | `large_state/` |
 //! | Savepoints and rescaling | `checkpoints.rs`, `restore.rs` |
 //! | Heartbeats, slots and restart strategies | `registry.rs`, `session.rs`, `slots.rs`, `restarts.rs` |
 //! | Coordinator high availability | `leader_election.rs` |
@@ -102,6 +103,7 @@ mod invariants;
 pub mod job;
 #[doc(hidden)]
 pub mod keyed;
+mod large_state;
 #[doc(hidden)]
 pub mod leader_election;
 #[doc(hidden)]
@@ -233,7 +235,8 @@ pub enum Timer {
     Resend,
     /// The source task with this index is due to read its log again.
     Read(usize),
-    /// The task with this index has finished processing a buffer or copying its state.
+    /// The task with this index has finished processing a buffer or copying its state. Store: a
+    /// part of a transfer has been served.
     Work(usize),
     /// The task with this index is due to send its partly filled buffers.
     Flush(usize),
@@ -440,6 +443,12 @@ impl Protocol for Dataflow {
         "checkpoints_declined",
         "checkpoint_triggers_failed",
         "checkpoint_ms_max",
+        "checkpoint_bytes_max",
+        "incremental_bytes_max",
+        "incremental_ms_max",
+        "restore_ms_max",
+        "state_uploaded_bytes",
+        "state_downloaded_bytes",
         "task_exceptions",
         "poison_records_read",
         "slots_missing_max",
@@ -466,6 +475,10 @@ impl Protocol for Dataflow {
         ("results", "results"),
         ("checkpoints", "checkpoints"),
         ("checkpoint_ms_max", "longest checkpoint"),
+        ("checkpoint_bytes_max", "largest checkpoint"),
+        ("incremental_ms_max", "longest incremental checkpoint"),
+        ("incremental_bytes_max", "largest incremental checkpoint"),
+        ("restore_ms_max", "longest restore"),
         ("failures", "failures"),
         ("lag_ms_max", "maximum source lag"),
         ("late_records", "late records"),

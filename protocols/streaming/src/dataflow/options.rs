@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use rehearsal_protocols_common::limits;
+use rehearsal_sim::data_units::{Bandwidth, Size};
 use rehearsal_sim::extension::ConfigExtension;
 use rehearsal_sim::protocol::ConfigDiagnostic;
 use rehearsal_sim::time::Span;
@@ -12,6 +13,9 @@ use serde::{Deserialize, Serialize};
 
 use super::job::{Operator, Sink, Source};
 use super::{Config, Fx, Role};
+
+const MAX_STATE_BYTES: u64 = 1_000_000_000_000_000;
+const MAX_STORE_BITS_PER_S: u64 = 8_000_000_000_000;
 
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub(super) struct Options {
@@ -51,7 +55,11 @@ pub(super) struct Options {
     /// Flink 2.3, and keeps its ID after `crash` or `power_off`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) fixed_resource_id: Option<bool>,
-    /// Placement, snapshot time and exceptions of single operators, by operator name.
+    /// Bandwidth of each store, shared by all uploads and downloads of declared state. 1bit/s to
+    /// 1TB/s. Required with `tasks.NAME.state_size`. Default: none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    store_bandwidth: Option<Bandwidth>,
+    /// Placement, state size, snapshot time and exceptions of single operators, by operator name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     tasks: BTreeMap<String, TaskOptions>,
 }
@@ -67,6 +75,18 @@ pub(super) struct TaskOptions {
     }))]
     #[schemars(extend("x-alias" = "synchronous_phase"))]
     pub(super) copying: Option<Span>,
+    /// Size of the operator's state over all its tasks, up to 1000TB. Checkpoints and restores
+    /// transfer that many bytes, which are never allocated. Default 0B.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("x-requires" = {
+        "/dataflow.checkpointing.interval": true, "/dataflow.execution": ["micro_batch", "batch"]
+    }))]
+    state_size: Option<Size>,
+    /// Rate at which that state changes, which sets the size of incremental checkpoints. Default:
+    /// all of it changes between two checkpoints.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("x-requires" = { "/dataflow.checkpointing.incremental": true }))]
+    pub(super) state_change_rate: Option<Bandwidth>,
     /// Slot sharing group. Only operators of the same group share a slot. Default: with
     /// `slot_sharing`, the group that all its inputs have, or "default".
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -87,11 +107,24 @@ static UNSET: Options = Options {
     slot_sharing: None,
     slot_request_timeout: None,
     fixed_resource_id: None,
+    store_bandwidth: None,
     tasks: BTreeMap::new(),
 };
 
-static UNSET_TASK: TaskOptions =
-    TaskOptions { copying: None, slot_group: None, fail_at: Vec::new(), poison: None };
+static UNSET_TASK: TaskOptions = TaskOptions {
+    copying: None,
+    state_size: None,
+    state_change_rate: None,
+    slot_group: None,
+    fail_at: Vec::new(),
+    poison: None,
+};
+
+impl TaskOptions {
+    pub(super) fn state_bytes(&self) -> u64 {
+        self.state_size.map_or(0, |size| size.0)
+    }
+}
 
 impl Options {
     pub(super) fn of<'a>(fx: &Fx<'a>) -> &'a Options {
@@ -127,6 +160,50 @@ impl Options {
 
     pub(super) fn planned_exceptions(&self) -> usize {
         self.tasks.values().map(|task| task.fail_at.len()).sum()
+    }
+
+    /// The declared state of all operators.
+    pub(super) fn state_bytes(&self) -> u64 {
+        self.tasks.values().map(TaskOptions::state_bytes).fold(0, u64::saturating_add)
+    }
+
+    pub(super) fn store_bits_per_s(&self) -> u64 {
+        self.store_bandwidth.map_or(MAX_STORE_BITS_PER_S, |bandwidth| bandwidth.0)
+    }
+
+    fn review_state(&self, config: &Config) -> Vec<ConfigDiagnostic> {
+        let mut remarks = Vec::new();
+        let mut report = |is_error, key, message: &str, help: &str| {
+            remarks.push(ConfigDiagnostic { is_error, ..super::config::error(key, message, help) });
+        };
+        let (key, declare) = ("store_bandwidth", "set `state_size` in [dataflow.tasks.NAME]");
+        let example = "write `store_bandwidth = \"1GB/s\"` in [dataflow]";
+        if !(1..=MAX_STORE_BITS_PER_S).contains(&self.store_bits_per_s()) {
+            report(true, key, "the bandwidth must be between 1bit/s and 1TB/s", example);
+        } else if self.store_bandwidth.is_some() && self.state_bytes() == 0 {
+            report(false, key, "`store_bandwidth` has no effect without declared state", declare);
+        }
+        for (name, task) in &self.tasks {
+            let (is_error, problem, help) = match (task.state_bytes(), task.state_change_rate) {
+                (0, Some(_)) => {
+                    (false, "`state_change_rate` has no effect without `state_size`", declare)
+                }
+                (bytes, _) if bytes > MAX_STATE_BYTES => {
+                    (true, "`state_size` is too large", "use at most 1000TB")
+                }
+                (1.., _) if self.store_bandwidth.is_none() => {
+                    (true, "`state_size` requires `store_bandwidth`", example)
+                }
+                (1.., None) if config.checkpointing.incremental => (
+                    false,
+                    "every checkpoint uploads all of `state_size`",
+                    "set `state_change_rate`",
+                ),
+                _ => continue,
+            };
+            report(is_error, "tasks", &format!("`{name}`: {problem}"), help);
+        }
+        remarks
     }
 
     fn review_tasks(&self, config: &Config) -> Vec<ConfigDiagnostic> {
@@ -183,6 +260,7 @@ impl ConfigExtension for Options {
         errors
             .map(|(key, _, message)| super::config::error(key, message, help))
             .chain(self.review_tasks(config))
+            .chain(self.review_state(config))
             .collect()
     }
 

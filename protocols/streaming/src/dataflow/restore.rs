@@ -8,8 +8,10 @@ use std::sync::Arc;
 
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::SortedMap;
+use rehearsal_sim::time::Span;
 
 use super::graph::{Action, group_of, task_of};
+use super::large_state::{Purpose, sizes};
 use super::message::{Deployment, Message, Snapshot};
 use super::registry::Process;
 use super::task::Task;
@@ -21,6 +23,8 @@ use super::{Fx, Role};
 pub struct Restore {
     pub(super) deployment: Arc<Deployment>,
     checkpoint: u64,
+    /// For a task with declared state, the time since the start of the run when its download began.
+    download_start: Option<Span>,
     /// The required snapshots, by the task that took them. Each is `None` until it arrives.
     snapshots: SortedMap<usize, Option<Arc<Snapshot>>>,
 }
@@ -74,7 +78,21 @@ impl Worker {
                 None => self.create_task(id, deployment.clone(), None, fx),
                 Some((checkpoint, savepoints)) => {
                     let snapshots = required_snapshots(id, deployment, savepoints, fx);
-                    let restore = Restore { deployment: deployment.clone(), checkpoint, snapshots };
+                    let [old, new] =
+                        [savepoints, deployment.savepoints].map(|it| fx.config().graph(it));
+                    for &earlier in snapshots.keys() {
+                        let bytes = sizes::download((new, id), (old, earlier), fx);
+                        let store = node_for(Role::Store, earlier, fx);
+                        self.transfers.start((id, Purpose::Restore), store, bytes, fx);
+                    }
+                    let download_start =
+                        self.transfers.is_active(id, Purpose::Restore).then(|| fx.elapsed());
+                    let restore = Restore {
+                        deployment: deployment.clone(),
+                        checkpoint,
+                        download_start,
+                        snapshots,
+                    };
                     self.fetching.insert(id, restore);
                 }
             }
@@ -82,9 +100,16 @@ impl Worker {
         self.fetch(fx);
     }
 
-    /// Requests the snapshots that restoring tasks are still missing.
+    /// Requests the snapshots that restoring tasks are still missing, once they have their
+    /// declared state.
     pub(super) fn fetch(&self, fx: &mut Fx<'_>) {
-        for restore in self.fetching.values() {
+        for (id, restore) in &self.fetching {
+            if let Some(start) = restore.download_start {
+                fx.gauge("restore_ms", ((fx.elapsed() - start).0 / 1_000_000).cast_signed());
+            }
+            if self.transfers.is_active(*id, Purpose::Restore) {
+                continue;
+            }
             let missing = restore.snapshots.iter().filter(|(_, snapshot)| snapshot.is_none());
             for (task, _) in missing {
                 let store = node_for(Role::Store, *task, fx);
@@ -102,8 +127,9 @@ impl Worker {
         fx: &mut Fx<'_>,
     ) {
         let mut complete = Vec::new();
-        let waiting =
-            self.fetching.iter_mut().filter(|(_, restore)| restore.checkpoint == checkpoint);
+        let waiting = self.fetching.iter_mut().filter(|(id, restore)| {
+            restore.checkpoint == checkpoint && !self.transfers.is_active(**id, Purpose::Restore)
+        });
         for (id, restore) in waiting {
             if let Some(slot) = restore.snapshots.get_mut(&task) {
                 *slot = Some(snapshot.clone());

@@ -8,6 +8,7 @@ use rehearsal_sim::protocol::NodeId;
 
 use super::barriers::PendingSnapshot;
 use super::job::Sink;
+use super::large_state::DeclaredSnapshot;
 use super::message::{Cut, Message, Snapshot, StoreRequest};
 use super::record::{Barrier, Mark};
 use super::task::Task;
@@ -22,11 +23,14 @@ pub(super) struct SnapshotUpload {
     /// Whether to upload the full snapshot, because the store lacks the base of the incremental
     /// one.
     needs_full: bool,
-    status: UploadStatus,
+    pub(super) declared: Option<DeclaredSnapshot>,
+    pub(super) status: UploadStatus,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-enum UploadStatus {
+pub(super) enum UploadStatus {
+    /// The declared state, if there is any, has yet to reach the store.
+    Declared,
     InProgress,
     Done,
     Failed,
@@ -120,7 +124,7 @@ impl Worker {
     /// Starts the asynchronous phase of a snapshot, which uploads it to the store while the task
     /// keeps running.
     fn start_upload(&mut self, id: usize, pending: PendingSnapshot, fx: &mut Fx<'_>) {
-        let PendingSnapshot { checkpoint, snapshot, .. } = pending;
+        let PendingSnapshot { checkpoint, snapshot, declared, .. } = pending;
         let task = &self.tasks[&id];
         fx.gauge("in_flight_records", snapshot.in_flight().cast_signed());
         fx.gauge("state_entries", i64::try_from(snapshot.state.entries()).unwrap_or(i64::MAX));
@@ -129,15 +133,26 @@ impl Worker {
             attempt,
             snapshot,
             needs_full: false,
-            status: UploadStatus::InProgress,
+            declared,
+            status: UploadStatus::Declared,
         };
         let is_transactional = task.graph(fx).sink(id) == Some(Sink::Transactional);
         self.snapshots.insert((checkpoint, id), upload);
-        self.send_snapshot(checkpoint, id, fx);
+        match declared {
+            Some(_) => self.update_transfers(fx),
+            None => self.store_snapshot(checkpoint, id, fx),
+        }
         if is_transactional && mutant!(fx, Bug::CommitsAtSnapshot, false, true) {
             let task = self.tasks.get_mut(&id).expect("the task is running");
             task.broadcast(Mark::Commit(checkpoint));
         }
+    }
+
+    /// Sends a snapshot to the store for the first time.
+    pub(super) fn store_snapshot(&mut self, checkpoint: u64, task: usize, fx: &mut Fx<'_>) {
+        let Some(upload) = self.snapshots.get_mut(&(checkpoint, task)) else { return };
+        upload.status = UploadStatus::InProgress;
+        self.send_snapshot(checkpoint, task, fx);
     }
 
     /// Handles the store's confirmation that a snapshot is durable, by acknowledging the checkpoint
@@ -165,7 +180,9 @@ impl Worker {
         // Notifications can be repeated or reordered, so there may be nothing left to commit.
         let is_new = cut.checkpoint > self.complete;
         self.complete = self.complete.max(cut.checkpoint);
+        self.advance_bases(cut.checkpoint);
         self.snapshots.retain(|(checkpoint, _), _| *checkpoint > cut.checkpoint);
+        self.update_transfers(fx);
         for task in self.tasks.values_mut() {
             if task.graph(fx).sink(task.id) != Some(Sink::Transactional) || !cut.covers(task) {
                 continue;
@@ -226,7 +243,9 @@ impl Worker {
     /// Repeats the latest message about each snapshot whose checkpoint is not known to be complete.
     pub(super) fn retransmit_snapshots(&self, fx: &mut Fx<'_>) {
         for (&(checkpoint, task), upload) in &self.snapshots {
+            upload.declared.iter().for_each(|it| it.report_size(checkpoint, task, fx));
             match upload.status {
+                UploadStatus::Declared => {}
                 UploadStatus::InProgress => self.send_snapshot(checkpoint, task, fx),
                 UploadStatus::Done => self.acknowledge_checkpoint(checkpoint, task, fx),
                 UploadStatus::Failed => {

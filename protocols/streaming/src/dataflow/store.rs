@@ -7,6 +7,7 @@ use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::Span;
 
+use super::large_state::{StateMessage, StoreQueue};
 use super::leader_election::Lease;
 use super::message::{Message, Snapshot, StoreAck, StoreRequest};
 use super::{DiskRecord, Fx, Timer};
@@ -23,6 +24,7 @@ pub struct Store {
     /// number.
     unsynced: SortedMap<u64, (NodeId, u64, usize)>,
     writes: u64,
+    parts: StoreQueue,
 }
 
 impl Store {
@@ -54,6 +56,9 @@ impl Store {
     }
 
     pub(super) fn on_message(&mut self, from: NodeId, body: Message, fx: &mut Fx<'_>) {
+        if let Some(StateMessage::Request(part)) = StateMessage::of(&body) {
+            return self.parts.on_request(from, part, fx);
+        }
         match body {
             Message::Put(StoreRequest::Snapshot { checkpoint, task, base, snapshot }) => {
                 if !self.snapshots.contains_key(&(checkpoint, task)) {
@@ -99,6 +104,7 @@ impl Store {
     pub(super) fn on_timer(&mut self, timer: Timer, fx: &mut Fx<'_>) {
         match timer {
             Timer::Again(durable) => self.unsynced.retain(|write, _| *write > durable),
+            StoreQueue::TIMER => self.parts.on_served(fx),
             _ => self.lease.expire(fx),
         }
     }

@@ -69,6 +69,9 @@ pub struct Task {
     /// For a sink, the latest checkpoint whose transaction it has asked the external system to
     /// commit.
     pub(super) committed: u64,
+    /// The time since the start of the run at which the declared state matched the latest complete
+    /// checkpoint. `None` if the next checkpoint must be full, as it must after a savepoint.
+    pub(super) changed_since: Option<Span>,
 }
 
 /// The work that currently occupies a task and keeps it from reading more input.
@@ -100,6 +103,8 @@ impl Task {
         });
         let heard = snapshot.heard.into_iter().zip(snapshot.waiting);
         let out = |(fed, capacity)| Outgoing::new(capacity, config.channel_capacity(), fed);
+        let base =
+            deployment.restore.filter(|(_, savepoints)| *savepoints == deployment.savepoints);
         let mut task = Task {
             id,
             labels: Arc::new(TaskLabels::of(graph, id, config.channel_capacity())),
@@ -125,6 +130,7 @@ impl Task {
             source: SourceState::default(),
             backpressured_since: None,
             committed: 0,
+            changed_since: base.map(|_| fx.elapsed()),
         };
         if task.is_sink {
             let restored = task.deployment.restore.map(|(checkpoint, _)| checkpoint);

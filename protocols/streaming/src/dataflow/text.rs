@@ -4,6 +4,7 @@ use std::fmt;
 
 use rehearsal_sim::protocol::Kinds;
 
+use super::large_state::StateMessage;
 use super::message::{Message, StoreAck, StoreRequest};
 use super::operator::State;
 use super::record::{Buffer, Mark};
@@ -47,6 +48,9 @@ fn write_buffer(buffer: &Buffer, f: &mut fmt::Formatter<'_>) -> fmt::Result {
 
 pub(super) fn write_message(message: &Message, f: &mut fmt::Formatter<'_>) -> fmt::Result {
     let kind = Message::KINDS[message.kind()];
+    if let Some(message) = StateMessage::of(message) {
+        return write!(f, "{kind} {message}");
+    }
     match message {
         Message::Records { way, number, buffer } => {
             f.write_str(kind)?;

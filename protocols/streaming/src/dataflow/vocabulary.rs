@@ -47,6 +47,7 @@ pub(super) const VOCABULARY: Vocabulary = Vocabulary {
         ("checkpoint_interval", "checkpointing.interval"),
         ("checkpoint_timeout", "checkpointing.timeout"),
         ("checkpoint_mode guarantee semantics", "checkpointing.mode"),
+        ("state state_size state_bytes", "write `state_size = \"200GB\"` in [dataflow.tasks.NAME]"),
         ("taskmanagers task_managers", "cluster.workers"),
         ("jobmanagers job_managers", "cluster.coordinators"),
         ("no_data_loss no_duplicates", "expect.results_exactly_once"),

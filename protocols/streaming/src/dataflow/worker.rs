@@ -10,6 +10,7 @@ use rehearsal_sim::time::Span;
 
 use super::barriers::PendingSnapshot;
 use super::channel::Outgoing;
+use super::large_state::{StateMessage, Transfers};
 use super::message::{ChannelId, Deployment, Message, Snapshot, StoreAck};
 use super::options::Options;
 use super::record::{Barrier, Buffer};
@@ -38,6 +39,7 @@ pub struct Worker {
     /// Sink snapshots whose upload waits until the external system has acknowledged the output
     /// before the barrier, keyed by task and checkpoint.
     pub(super) unflushed: SortedMap<(usize, u64), PendingSnapshot>,
+    pub(super) transfers: Transfers,
     /// The latest checkpoint that this worker knows to be complete.
     pub(super) complete: u64,
     /// The watermarks of cancelled tasks. Only the planted bug `LateAfterRestore` fills this.
@@ -96,6 +98,9 @@ impl Worker {
     }
 
     pub(super) fn on_message(&mut self, from: NodeId, body: Message, fx: &mut Fx<'_>) {
+        if let Some(StateMessage::Response(part)) = StateMessage::of(&body) {
+            return self.on_part_served(part, fx);
+        }
         match body {
             Message::Hello => fx.send(from, Message::Here(self.session.process_id)),
             Message::Here(term) => self.on_heartbeat(from, term, fx),
@@ -112,6 +117,9 @@ impl Worker {
                 self.on_slowest_source(attempt, watermark, fx);
             }
             Message::Credit { way, heard, limit } => self.on_credit(from, way, heard, limit, fx),
+            Message::Forget(checkpoint) if fx.role_of(from) == Role::Coordinator => {
+                self.on_checkpoint_aborted(checkpoint, fx);
+            }
             Message::Forget(checkpoint) => self.decline_checkpoint(checkpoint, fx),
             Message::Kept(StoreAck::Snapshot { checkpoint, task }) => {
                 self.on_snapshot_stored(checkpoint, task, fx);
@@ -206,6 +214,7 @@ impl Worker {
                 self.stale_watermarks.extend(stale.map(|watermark| (id, watermark)));
             }
         }
+        self.update_transfers(fx);
     }
 
     /// Lets a task process its queued input, and sends the resulting messages.
@@ -346,6 +355,7 @@ impl Worker {
         self.fetch(fx);
         self.tasks.values().for_each(|task| task.report_alignment_watermark(fx));
         self.retransmit_snapshots(fx);
+        self.transfers.retransmit(fx);
     }
 
     /// Repeats one credit message to each upstream worker as a liveness probe. A refusal models the
