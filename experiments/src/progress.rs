@@ -30,6 +30,10 @@ pub trait Indicator {
     /// Shrinking has found a smaller scenario.
     fn smaller(&self, _size: &Size) {}
 
+    /// A capacity search has moved to this load per second. Not a stable API.
+    #[doc(hidden)]
+    fn load(&self, _rate: f64) {}
+
     /// Hides the indicator while `print` runs.
     fn suspend(&self, print: &mut dyn FnMut()) {
         print();

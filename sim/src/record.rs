@@ -33,7 +33,7 @@ pub use narration::{Glossary, NarratedStep, Narration, StageOptions};
 pub use notation::readable;
 pub(crate) use notation::with_names;
 #[doc(hidden)]
-pub use steady_state::SteadyState;
+pub use steady_state::{ResourceKind, ResourceUsage, SteadyState};
 pub use trace::{
     CallOutcome, CloseReason, ConnectionChange, Detail, DropReason, FaultScope, FaultType,
     FieldChange, NodeFault, Row, RowKind, Trace, TraceRow, UnsyncedWrites, Wait,

@@ -22,7 +22,7 @@ use super::open::Open;
 use super::print::{self, BOLD, DIM, PLAIN};
 use super::results::ResultsDir;
 use super::variants::{Page, answer_line, shown};
-use super::{Exit, Failure, console, options, progress};
+use super::{Exit, Failure, bin, console, options, progress};
 
 /// The number of seeds for each load if `--seeds` is not given.
 const DEFAULT_SEEDS: u64 = 5;
@@ -74,6 +74,7 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     args.export.probe()?;
     let seeds = args.seeds.clone().unwrap_or_else(|| default_seeds(first.plan.seed, DEFAULT_SEEDS));
     options::warn_unused_seed(&args.scenario.set, seeds.start);
+    bin::require_repeatable("curve", first, seeds.start)?;
     let runner = options::runner(args.jobs, args.scenario.check_budget);
     let unit = if loads[0].is_job() { "input records/s" } else { "ops/s" };
     let (mut found, mut lines, mut omitted) = (Vec::new(), Vec::new(), Vec::new());
@@ -176,8 +177,8 @@ fn answer(name: &str, curve: &Curve, unit: &str) -> String {
         Limit::Saturated { capacity, bottleneck } => {
             let knee = curve.knee().map(|knee| format!(", with the knee at {}", rate(knee)));
             let cause = bottleneck.as_deref().unwrap_or(
-                "no processor, link or task, but a limit of the protocol such as a window, a lock \
-                 or admission control",
+                "no processor, link, disk or task, but a limit of the protocol such as a window, \
+                 a lock or admission control",
             );
             format!(
                 "the capacity is {}{}. The bottleneck is {cause}",
@@ -187,12 +188,16 @@ fn answer(name: &str, curve: &Curve, unit: &str) -> String {
         }
         Limit::NotReached(Some((resource, busy))) => format!(
             "the capacity is above {highest}, the highest load that can be simulated. There, \
-             {resource} is {}% busy",
+             the utilisation of {resource} is {}%",
             busy / 10
         ),
-        Limit::NotReached(None) => format!(
-            "no cost saturates up to {highest}, the highest load that can be simulated. Set one, \
-             such as `processor.step` or `network.bandwidth`"
+        Limit::NotReached(None) => {
+            format!("the capacity is above {highest}, the highest load that can be simulated")
+        }
+        Limit::NoCost(tried) => format!(
+            "no cost saturates up to {}, and no processor, link or task has one. Set one, such as \
+             `processor.step` or `network.bandwidth`, or raise the scenario's rate to search further",
+            rate(*tried)
         ),
         Limit::NoWork => "nothing was completed at any load; `run` shows why".to_owned(),
         Limit::Violated(head, _) => {
@@ -241,7 +246,7 @@ fn curve_json(curve: &Curve, line: &Line) -> Value {
             let property = &head.violations[0].property;
             violation = Some(json!({ "property": property, "seed": head.seed, "scenario": text }));
         }
-        Limit::NotReached(_) | Limit::NoWork => {}
+        Limit::NotReached(_) | Limit::NoCost(_) | Limit::NoWork => {}
     }
     json!({
         "name": line.name, "answer": line.answer, "capacity_per_s": capacity,

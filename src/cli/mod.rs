@@ -123,6 +123,7 @@ enum Command {
     #[command(arg = bin::arg())]
     Search(search::Args),
     /// Find the capacity of a scenario, and plot its latency against its throughput
+    #[command(arg = bin::arg())]
     Curve(curve::Args),
     /// Combine the shards of a sweep into the result of the whole sweep
     #[command(arg = bin::arg())]

@@ -115,7 +115,10 @@ pub(super) fn start(task: Task<'_>) -> Box<dyn Indicator> {
 /// Counts the runs of a task whose total is unknown.
 pub(super) fn open_ended(label: String) -> Box<dyn Indicator> {
     debug_build::note();
-    Box::new(Runs(new_bar(0, "{msg}: {pos} runs").with_message(label)))
+    let bar =
+        new_bar(0, "{spinner} {prefix}: {pos} runs in {elapsed}{wide_msg}").with_prefix(label);
+    bar.enable_steady_tick(Duration::from_millis(250));
+    Box::new(Runs(bar))
 }
 
 /// Formats the progress of a run: `12.4s of 20s simulated, 3s left`.
@@ -201,6 +204,10 @@ impl Indicator for Runs {
 
     fn suspend(&self, print: &mut dyn FnMut()) {
         self.0.suspend(print);
+    }
+
+    fn load(&self, rate: f64) {
+        self.0.set_message(format!(", now at {rate}/s"));
     }
 
     fn smaller(&self, size: &Size) {

@@ -108,3 +108,58 @@ fn a_violation_comes_with_its_scenario() {
     let again = dir.run_line("run again.toml --seed 1 --json --no-trace").exits(1).json();
     assert_eq!(again["violations"][0]["property"], curve["violation"]["property"]);
 }
+
+#[test]
+#[ignore = "full tier"]
+fn every_saturated_backend_is_named() {
+    let flags = "--seeds 1 --set cluster.backends=3 --set load-balancing.service_time=10ms";
+    assert_limit(&curves(QUEUE, flags, 0)[0], 900.0, "the workers of n1, n2 and n3");
+}
+
+#[test]
+#[ignore = "full tier"]
+fn a_busy_disk_is_named_only_if_it_is_the_limit() {
+    // A follower receives four entries for each round trip and sync. The leader's disk is always
+    // syncing in both cases.
+    let text = "protocol = 'raft'\nduration = '5s'\ncluster.servers = 3\nraft.max_batch = 4\n\
+        workload = { rate = '200/s', mix.put = 1 }\nnetwork.latency = '10us'\n\
+        disk.sync_latency = '10ms'";
+    assert_limit(&curves(text, "--seeds 1", 0)[0], 400.0, "the disks of ");
+    let flags = "--seeds 1 --set network.latency=10ms --set disk.sync_latency=500us \
+        --set raft.max_batch=64 --set workload.rate=3000/s";
+    let curve = &curves(text, flags, 0)[0];
+    assert!(curve["bottleneck"].is_null(), "{}", curve["answer"]);
+}
+
+#[test]
+#[ignore = "full tier"]
+fn a_saturated_link_is_named() {
+    let text =
+        JOB.replace("split = 2", "split = 2, parallelism = 2").replace(", cost = '10ms'", "");
+    let curve = &curves(&text, "--seeds 1 --set network.bandwidth=48kB/s", 0)[0];
+    // The sink sends two records of 24 bytes for each input record.
+    assert_limit(curve, 1000.0, "the link from ");
+}
+
+#[test]
+#[ignore = "full tier"]
+fn a_job_without_a_cost_is_not_pushed_to_high_rates() {
+    let dir = TestDir::new();
+    dir.run_line("new pipeline --out a.toml").exits(0);
+    let text = dir.run_line("curve a.toml --seeds 1").exits(3).out;
+    assert!(text.contains("no cost saturates up to 200 input"), "{text}");
+}
+
+#[test]
+#[cfg(unix)]
+#[ignore = "full tier"]
+fn a_program_is_measured_until_its_load_stops() {
+    // This workload ends with a quiet period and final reads.
+    let text = "protocol = 'maelstrom'\nduration = '2s'\nmaelstrom.workload = 'broadcast'\n\
+        cluster.servers = 1\nworkload.rate = '2/s'\nprocessor.step = '500ms'\nmaelstrom.recovery = '300s'";
+    let program = super::support::repository().join("scenarios/exercises/broadcast_starter.py");
+    let curve = &curves(text, &format!("--seeds 1 --bin '{}'", program.display()), 0)[0];
+    // Runs of a few hundred operations give only a rough capacity, but none above the service rate.
+    assert!((1.0..=2.0).contains(&curve["capacity_per_s"].as_f64().unwrap()), "{curve}");
+    assert_eq!(curve["bottleneck"], "the processor of n1");
+}

@@ -42,6 +42,9 @@ pub struct Settings {
     /// Whether the run reports its [`SteadyState`](crate::record::SteadyState). Not a stable API.
     #[doc(hidden)]
     pub measures_steady_state: bool,
+    /// Whether syncs take no time in such a run. Not a stable API.
+    #[doc(hidden)]
+    pub has_instant_disks: bool,
 }
 
 /// One operation at a fixed time.

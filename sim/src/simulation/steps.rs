@@ -495,7 +495,10 @@ impl<P: State> Simulation<'_, P> {
             node.disk.sync_latency_override().unwrap_or(self.env.compiled.sync_of(id)).draw(draw);
         let latency = latency.saturating_add(write_time);
         let at = self.env.now.after(Span(latency));
-        node.sync = Some(self.queue.push(at, Event::Untyped(UntypedEvent::Synced(id))));
+        let at =
+            if self.env.busy_times.is_some() { self.engine().measure_sync(id, at) } else { at };
+        self.nodes[id.index()].sync =
+            Some(self.queue.push(at, Event::Untyped(UntypedEvent::Synced(id))));
         if self.env.faults.triggers.is_set {
             self.engine().sync_began(id);
         }

@@ -82,6 +82,7 @@ const PATHS: &[(&str, &str, Role)] = &[
     ("shrink", "bin", Role::Input),
     ("compare", "bin", Role::Input),
     ("search", "bin", Role::Input),
+    ("curve", "bin", Role::Input),
     ("trace", "bin", Role::Input),
     ("replay", "bin", Role::Input),
 ];

@@ -4,16 +4,17 @@ use std::sync::Arc;
 
 use super::length;
 use crate::protocol::NodeId;
-use crate::record::{EvidenceWriter, SteadyState};
+use crate::record::{EvidenceWriter, ResourceKind, ResourceUsage, SteadyState};
 use crate::simulation::engine::Engine;
 use crate::simulation::expectations::Results;
 use crate::simulation::operation_log::{ALL_TIME, nearest_rank};
-use crate::time::Span;
+use crate::time::{SimTime, Span};
 
 /// Something that does work at a limited rate.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Resource {
     Processor(NodeId),
+    Disk(NodeId),
     Link(NodeId, NodeId),
     /// A link of the topology, by its index.
     PlaceLink(usize),
@@ -28,22 +29,38 @@ pub(crate) struct BusyTimes(pub(crate) Vec<(Resource, Span)>);
 impl BusyTimes {
     #[inline(never)]
     pub(crate) fn add_task(&mut self, node: NodeId, name: &Arc<str>, busy: Span) {
-        let task = Resource::Task(node, name.clone());
-        match self.0.iter_mut().find(|(known, _)| *known == task) {
+        self.add(Resource::Task(node, name.clone()), busy);
+    }
+
+    fn add(&mut self, resource: Resource, busy: Span) {
+        match self.0.iter_mut().find(|(known, _)| *known == resource) {
             Some((_, total)) => total.0 = total.0.saturating_add(busy.0),
-            None => self.0.push((task, busy)),
+            None => self.0.push((resource, busy)),
         }
     }
 }
 
 impl<'a> dyn Engine<'a> + '_ {
+    /// Counts a sync that begins now as busy time. Returns when it ends, which is normally at `end`.
+    #[cold]
+    pub(in crate::simulation) fn measure_sync(&mut self, node: NodeId, end: SimTime) -> SimTime {
+        let now = self.now();
+        let end = if self.plan().settings().has_instant_disks { now } else { end };
+        if let Some(times) = &mut self.env_mut().busy_times {
+            times.add(Resource::Disk(node), end.since(now));
+        }
+        end
+    }
+
     pub(in crate::simulation) fn store_steady_state(&self, results: &mut Results) {
         let (env, end) = (self.env(), self.now());
         let Some(times) = env.busy_times.as_ref().filter(|_| !self.is_cut_short()) else { return };
         let output = results.output.as_ref().filter(|output| output.is_main);
         let start = output.map_or_else(|| self.active_period(), |output| output.period).0;
-        let loaded = length((start, end)).0.max(1);
-        let window = (start.after(Span(loaded / 4)), ALL_TIME.1);
+        let stop = self.plan().workload.as_ref().and_then(|workload| workload.stop);
+        let stop = stop.filter(|_| output.is_none()).unwrap_or(ALL_TIME.1);
+        let loaded = length((start, stop.min(end))).0.max(1);
+        let window = (start.after(Span(loaded / 4)), stop);
         let mut state = SteadyState::default();
         if let Some(output) = output {
             // Output need not be proportional to input, so count by how much the lag grew. The
@@ -65,38 +82,46 @@ impl<'a> dyn Engine<'a> + '_ {
             state.offered = env.operation_log.called(window).0;
             state.completed = latencies.len() as u64;
         }
-        let busiest = times.0.iter().filter(|(_, busy)| busy.0 > 0).max_by_key(|(_, busy)| *busy);
-        state.busiest = busiest.map(|(resource, busy)| {
-            (self.resource_name(resource), (busy.0 / loaded.div_ceil(1000)).min(1000))
-        });
+        for (resource, busy) in times.0.iter().filter(|(_, busy)| busy.0 > 0) {
+            let (kind, name) = self.describe_resource(resource);
+            let load = (busy.0 / loaded.div_ceil(1000)).min(1000);
+            state.resources.push(ResourceUsage { kind, name, load });
+        }
         for node in &self.plan().nodes {
             let metric = format!("waiting_{}_mean_milli", node.name);
-            let waiting = results.assessment.metric(&metric).unsigned_abs();
-            if waiting > state.longest_queue.as_ref().map_or(0, |(_, most)| *most) {
-                state.longest_queue = Some((node.name.clone(), waiting));
+            if let load @ 1.. = results.assessment.metric(&metric).unsigned_abs() {
+                let (kind, name) = (ResourceKind::Workers, node.name.clone());
+                state.resources.push(ResourceUsage { kind, name, load });
             }
         }
         EvidenceWriter(&mut results.assessment.metrics).steady_state(&state);
     }
 
-    fn resource_name(&self, resource: &Resource) -> String {
+    fn describe_resource(&self, resource: &Resource) -> (ResourceKind, String) {
         let env = self.env();
-        match resource {
-            Resource::Processor(id) => {
-                let status = env.status_changes.iter().rfind(|change| change.node == id.0);
-                let leads = status.is_some_and(|change| env.leads(change));
-                format!("the processor of {}", if leads { "the leader" } else { env.name(*id) })
+        let node = |id: &NodeId| {
+            let status = env.status_changes.iter().rfind(|change| change.node == id.0);
+            if status.is_some_and(|change| env.leads(change)) {
+                "the leader"
+            } else {
+                env.name(*id)
             }
+        };
+        match resource {
+            Resource::Processor(id) => (ResourceKind::Processor, node(id).to_owned()),
+            Resource::Disk(id) => (ResourceKind::Disk, node(id).to_owned()),
             Resource::Link(from, to) => {
-                format!("the link from {} to {}", env.name(*from), env.name(*to))
+                (ResourceKind::Link, format!("{} to {}", node(from), node(to)))
             }
             Resource::PlaceLink(index) => {
                 let topology = self.plan().network.topology.as_ref().expect("it has a link");
                 let link = &topology.links[*index];
                 let [from, to] = [link.from, link.to].map(|place| &topology.places[place].name);
-                format!("the link from {from} to {to}")
+                (ResourceKind::Link, format!("{from} to {to}"))
             }
-            Resource::Task(id, name) => format!("the task `{name}` on {}", env.name(*id)),
+            Resource::Task(id, name) => {
+                (ResourceKind::Task, format!("`{name}` on {}", env.name(*id)))
+            }
         }
     }
 }

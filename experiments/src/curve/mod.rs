@@ -2,10 +2,13 @@
 //!
 //! `docs/guides/capacity.md` describes the method.
 
+mod bottleneck;
+
 use std::ops::Range;
 
+use rehearsal_scenarios::Loaded;
 use rehearsal_scenarios::constant_load::ConstantLoad;
-use rehearsal_sim::record::{RunSummary, SteadyState, ViolationKind};
+use rehearsal_sim::record::{ResourceKind, RunSummary, SteadyState, ViolationKind};
 
 use crate::compare;
 use crate::error::Failure;
@@ -17,6 +20,8 @@ const OPERATIONS: f64 = 6_000.0;
 /// The search ends before a run would have more operations, or more input records, than this.
 const MAX_OPERATIONS: f64 = 200_000.0;
 const MAX_RECORDS: f64 = 4_000_000.0;
+/// The limit on operations if no processor, link or task has a cost.
+const MAX_WITHOUT_COST: f64 = 50_000.0;
 /// A job's load is not doubled after a run with this many events.
 const MAX_JOB_EVENTS: u64 = 500_000;
 /// A load is sustained if at most this share of it is not completed.
@@ -27,8 +32,6 @@ const CLEAR_SHORTFALL: f64 = 0.1;
 const RESOLUTION: f64 = 1.025;
 /// The loads of a finished curve, as shares of the highest sustained one.
 const SHARES: [f64; 9] = [0.1, 0.25, 0.4, 0.55, 0.7, 0.8, 0.9, 0.95, 1.0];
-/// A resource with this utilisation, in thousandths, is saturated.
-const SATURATED: u64 = 900;
 
 /// The runs at one load.
 #[derive(Clone, Debug)]
@@ -63,19 +66,6 @@ impl Sample {
         all.sort_unstable();
         all.get(all.len().saturating_sub(1) / 2).copied()
     }
-
-    /// What saturates at this load, in the run in which that is clearest.
-    fn bottleneck(&self) -> Option<String> {
-        let queues = self.runs.iter().filter_map(|run| run.longest_queue.as_ref());
-        let queue = queues.max_by_key(|(_, mean)| *mean).filter(|(_, mean)| *mean >= 1000);
-        let saturated = self.busiest().filter(|(_, busy)| *busy >= SATURATED);
-        let resource = saturated.map(|(name, _)| name.clone());
-        resource.or(queue.map(|(node, _)| format!("the workers of {node}")))
-    }
-
-    fn busiest(&self) -> Option<&(String, u64)> {
-        self.runs.iter().filter_map(|run| run.busiest.as_ref()).max_by_key(|(_, busy)| *busy)
-    }
 }
 
 /// What ended a search.
@@ -83,8 +73,10 @@ impl Sample {
 pub enum Limit {
     /// Higher loads are not sustained.
     Saturated { capacity: f64, bottleneck: Option<String> },
-    /// Every load that could be simulated was sustained. It has the busiest resource, if any.
+    /// Every load that could be simulated was sustained. It has the busiest resources, if any.
     NotReached(Option<(String, u64)>),
+    /// No processor, link or task has a cost, and this load was sustained.
+    NoCost(f64),
     /// Nothing was completed at any load.
     NoWork,
     /// A run violated a safety property or panicked. It has the text of that run's scenario.
@@ -145,6 +137,11 @@ impl Search<'_> {
     fn curve(&mut self) -> Result<Curve, Stop> {
         let light = self.light_load()?;
         (self.known, self.light) = (vec![light.clone()], Some(light.clone()));
+        if bottleneck::busiest(&light.runs).is_none()
+            && let Some(rate) = self.probe(&light)?
+        {
+            return Err(Stop::Limit(Limit::NoCost(rate)));
+        }
         let (mut sustained, mut last) = (light.rate, light.clone());
         while last.share() >= light.share() * (1.0 - CLEAR_SHORTFALL)
             && self.can_run(last.rate * 2.0)
@@ -154,7 +151,7 @@ impl Search<'_> {
             sustained = if last.is_overloaded { sustained } else { last.rate };
         }
         if !last.is_overloaded {
-            let limit = Limit::NotReached(last.busiest().cloned());
+            let limit = Limit::NotReached(bottleneck::busiest(&last.runs));
             return Ok(Curve { samples: std::mem::take(&mut self.known), limit });
         }
         let mut excessive = sustained * 2.0;
@@ -165,10 +162,46 @@ impl Search<'_> {
         let samples = SHARES.iter().map(|share| self.sample(sustained * share));
         let mut samples = samples.collect::<Result<Vec<_>, _>>()?;
         let beyond = self.sample(sustained * 1.1)?;
-        let bottleneck = beyond.bottleneck().or_else(|| last.bottleneck());
+        let bottleneck = self.bottleneck(&beyond, &last)?;
         let limit = Limit::Saturated { capacity: self.sample(sustained)?.throughput(), bottleneck };
         samples.push(beyond);
         Ok(Curve { samples, limit })
+    }
+
+    /// Looks for a queue or a limit of the protocol, with one seed and in large steps. If there is
+    /// no sign of either, returns the highest load that was tried.
+    fn probe(&mut self, light: &Sample) -> Result<Option<f64>, Stop> {
+        let (mut rate, seed) = (light.rate, self.seeds.start..self.seeds.start + 1);
+        loop {
+            let next = rounded(rate * 4.0);
+            // A job's runs do not get shorter as its rate rises.
+            let is_cheap = !self.load.is_job() && next * self.length(next) <= MAX_WITHOUT_COST;
+            if !(is_cheap || rate < 2.0 * self.load.rate) || !self.can_run(next) {
+                return Ok(Some(rate));
+            }
+            let sample = self.run(next, self.scenario(next)?, &seed)?;
+            let mut used = sample.runs[0].resources.iter();
+            let is_slower = sample.latency().map(|own| own / 2) > light.latency();
+            if sample.is_overloaded || is_slower || used.any(|it| it.kind != ResourceKind::Disk) {
+                return Ok(None);
+            }
+            rate = next;
+        }
+    }
+
+    /// What limits the throughput just `beyond` the capacity, or else at the `highest` load.
+    fn bottleneck(&mut self, beyond: &Sample, highest: &Sample) -> Result<Option<String>, Stop> {
+        let mut found = bottleneck::saturated(&beyond.runs);
+        if found.is_none()
+            && let Some(disks) = bottleneck::busy_disks(&beyond.runs)
+        {
+            // A disk that is always syncing may still have room, so test whether it matters.
+            let mut scenario = self.scenario(beyond.rate)?;
+            scenario.plan.settings_mut().has_instant_disks = true;
+            found = (!self.run(beyond.rate, scenario, self.seeds)?.is_overloaded).then_some(disks);
+        }
+        let found = found.or_else(|| bottleneck::dominant(&beyond.runs));
+        Ok(found.or_else(|| bottleneck::saturated(&highest.runs)))
     }
 
     /// Lowers the load for as long as that raises the completed share.
@@ -213,8 +246,18 @@ impl Search<'_> {
         if let Some(known) = self.known.iter().find(|sample| sample.rate == rate) {
             return Ok(known.clone());
         }
-        let loaded = self.load.at(rate, self.length(rate)).map_err(|it| Stop::Error(it.into()))?;
-        let heads = compare::run(&[&loaded], self.seeds, self.options, |record| record.head);
+        let sample = self.run(rate, self.scenario(rate)?, self.seeds)?;
+        self.known.push(sample.clone());
+        Ok(sample)
+    }
+
+    fn scenario(&self, rate: f64) -> Result<Loaded, Stop> {
+        self.load.at(rate, self.length(rate)).map_err(|it| Stop::Error(it.into()))
+    }
+
+    fn run(&mut self, rate: f64, loaded: Loaded, seeds: &Range<u64>) -> Result<Sample, Stop> {
+        self.indicator.load(rate);
+        let heads = compare::run(&[&loaded], seeds, self.options, |record| record.head);
         let mut sample = Sample { rate, runs: Vec::new(), is_overloaded: false, events: 0 };
         for mut head in heads.map_err(Stop::Error)?.remove(0) {
             self.indicator.finished(false);
@@ -227,7 +270,6 @@ impl Search<'_> {
             sample.runs.push(head.steady_state().unwrap_or_default());
         }
         sample.is_overloaded = self.light.as_ref().is_some_and(|light| falls_short(&sample, light));
-        self.known.push(sample.clone());
         Ok(sample)
     }
 }
