@@ -37,12 +37,12 @@ class PlanTest(unittest.TestCase):
         self.assertEqual(plan().server_flags, {"heartbeat-interval": 100, "election-timeout": 1000})
         flags = plan('raft.election_timeout = "500ms..1s"\nraft.pre_vote = false').server_flags
         self.assertEqual((flags["election-timeout"], flags["pre-vote"]), (500, False))
-        flags = plan('raft.deadline = "2ms"\nraft.value_sizes = true\nworkload.size = "1KiB"').client_flags
+        flags = plan('raft.deadline = "2ms"\nraft.value_size = "1KiB"').client_flags
         self.assertEqual((flags["deadline"], flags["size"]), ("2000000ns", 1024))
 
-    def test_clients_use_only_the_initial_voters(self):
+    def test_clients_use_no_learner(self):
         members = 'raft.initial_members = 3\nraft.learners = ["n2"]\n'
-        self.assertEqual(plan(members).endpoints("client2"), ["n1", "n3"])
+        self.assertEqual(plan(members).endpoints("client2"), ["n1", "n3", "n4", "n5"])
         pinned = plan(members + 'raft.endpoints = "pinned"')
         self.assertEqual(list(map(pinned.endpoints, pinned.clients)), [["n1"], ["n3"], ["n1"], ["n3"]])
 

@@ -43,8 +43,8 @@ def read_client_flags(table: Table) -> dict[str, object]:
         if not deadline:
             raise table.refusal("raft.deadline", "must be above 0")
         flags["deadline"] = f"{nanoseconds(deadline)}ns"
-    if table.boolean("raft.value_sizes", False):
-        flags["size"] = table.size("workload.size")
+    if table.has("raft.value_size"):
+        flags["size"] = table.size("raft.value_size")
     return flags
 
 
@@ -80,8 +80,9 @@ class Plan:
         self.calls = CallPlan(scenario, self.clients, KINDS, KINDS[:3])
 
     def endpoints(self, client: str) -> list[str]:
-        voters = self.initial_voters
-        return [voters[self.clients.index(client) % len(voters)]] if self.balancing == "pinned" else voters
+        if self.balancing == "pinned":
+            return [self.initial_voters[self.clients.index(client) % len(self.initial_voters)]]
+        return [node for node in self.servers if node not in self.learners]
 
     def _read_servers(self, table: Table, key: str) -> tuple[str, ...]:
         names = table.names(key)

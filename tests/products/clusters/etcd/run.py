@@ -98,8 +98,6 @@ class EtcdRun:
         run.metrics |= {"leader_changes": sum(at > 0 for _, _, at in leaders), "members_exited": len(self._exits)}
         if plan.steps:
             run.metrics["plan_steps_finished"] = len(self._operator.finished)
-        if plan.client_flags["serializable"]:
-            run.metrics["stale_reads"] = stale_reads(made)
         details = {
             "cpu_idle_percent": round(schedule.idle * 100),
             "fault_delay_ms": round(schedule.delay * 1000),
@@ -108,6 +106,7 @@ class EtcdRun:
             "faults_at_ms": [(event.kind, event.node, round(event.at * 1000)) for event in schedule.events],
             "members_exited_at_ms": list(self._exits.values()),
             "plan_steps_finished_at_ms": [round(at * 1000) for at in self._operator.finished],
+            "stale_reads": stale_reads(made),
             "plan_errors": dict(self._operator.errors),
         }
         run.notes |= {name: value for name, value in details.items() if value not in ([], {})}
