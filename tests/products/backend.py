@@ -5,6 +5,12 @@ import socket
 import threading
 
 UP, REFUSING, SILENT, HANGING = "ursh"
+HEALTH_PATH = "/health"
+
+
+def respond(connection: socket.socket, status: str = "200 OK") -> None:
+    with connection, contextlib.suppress(ConnectionError):
+        connection.sendall(f"HTTP/1.0 {status}\r\nContent-Length: 0\r\n\r\n".encode())
 
 
 class Backend:
@@ -18,7 +24,7 @@ class Backend:
         self.address = f"127.0.0.1:{self.reservation.getsockname()[1]}"
         self.state = REFUSING
         self.sockets: list[socket.socket] = []
-        self.held: list[socket.socket] = []
+        self.held: list[tuple[socket.socket, str]] = []
         self.received: list[str] = []
         self.lock = threading.Lock()
         self.set_state(UP)
@@ -51,22 +57,21 @@ class Backend:
                 request = b""
                 with contextlib.suppress(ConnectionError):
                     request = connection.recv(4096)
-                if not request:  # A health check.
+                if not request:  # A TCP health check.
                     connection.close()
                     continue
                 with self.lock:
                     self.received.append(request.split()[1].decode())
-                    self.held.append(connection)
+                    self.held.append((connection, self.received[-1]))
                     self.answer_held()
 
     def answer_held(self) -> None:
         while self.held and self.state != HANGING:
-            with self.held.pop(0) as connection, contextlib.suppress(ConnectionError):
-                connection.sendall(b"HTTP/1.0 200 OK\r\nContent-Length: 0\r\n\r\n")
+            respond(self.held.pop(0)[0])
 
     def holding(self) -> int:
         with self.lock:
-            return len(self.held)
+            return sum(path != HEALTH_PATH for _, path in self.held)
 
     def close(self) -> None:
         self.set_state(REFUSING)

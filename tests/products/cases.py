@@ -80,7 +80,26 @@ def nginx(policy: str) -> Iterator[Case]:
         yield case("recovery", "ruu:5 uuu:6", base, pace=3, fail_timeout="4s")
 
 
+def retry_conditions_and_http_checks() -> Iterator[Case]:
+    phases = "huu:4 ruu:4 suu:4 hrr:3 uuu:3"
+    common: Settings = {"policy": "round_robin", "timeout": "1s", "connect_timeout": "200ms"}
+    base = common | {"profile": "nginx-1.22", "max_fails": 0}
+    yield case("post", phases, base, non_idempotent=1)
+    yield case("post-repeated", phases, base, non_idempotent=1, retry_non_idempotent=True)
+    for conditions in [["error"], ["timeout"], []]:
+        yield case(f"retry-on-{''.join(conditions) or 'none'}", phases, base, retry_on=conditions)
+    base = common | {"profile": "haproxy-2.6", "redispatch": True}
+    post = base | {"retry_on": ["conn-failure", "response-timeout"], "non_idempotent": 1}
+    yield case("post", phases, post, retry_non_idempotent=False)
+    yield case("post-repeated", phases, post)
+    yield case("post-repeated-in-place", phases, post, redispatch=False, retries=2)
+    yield case("retry-on-none", phases, base, retry_on=[])
+    checks = {"interval": "500ms", "fall": 2, "rise": 2}
+    yield case("http-checks", "uuu:4 huu:6 hru:3 uru:6 uuu:6", base, checks=checks, http_checks=True)
+
+
 CASES = [
     *(one for policy in NGINX_POLICIES for one in nginx(policy)),
     *(one for policy in HAPROXY_POLICIES for one in haproxy(policy)),
+    *retry_conditions_and_http_checks(),
 ]

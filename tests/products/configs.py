@@ -2,6 +2,8 @@
 
 from typing import Any
 
+from backend import HEALTH_PATH
+
 Settings = dict[str, Any]
 
 HAPROXY_POLICIES = {
@@ -41,7 +43,13 @@ def haproxy(settings: Settings, addresses: list[str], folder: str) -> str:
         retries="retries {}\n",
         redispatch="option redispatch\n",
         hash_balance_factor="hash-balance-factor {}\n",
+        http_checks=f"option httpchk GET {HEALTH_PATH}\n",
     )
+    options += directives(settings.get("checks", {}), timeout="timeout check {}\n")
+    if "retry_on" in settings:
+        options += f"retry-on {' '.join(settings['retry_on']).replace('http_', '') or 'none'}\n"
+    if settings.get("retry_non_idempotent") is False:
+        options += "http-request disable-l7-retry if METH_POST\n"
     if settings["policy"].startswith("hash"):
         method = "consistent" if settings["policy"] == "hash_ring" else "map-based"
         function = directives(settings, hash_function="{}", hash_avalanche="avalanche")
@@ -59,7 +67,7 @@ def haproxy(settings: Settings, addresses: list[str], folder: str) -> str:
     return f"""
         global
             nbthread 1
-            maxconn 100
+            maxconn 400
             stats socket {folder}/stats
         listen test
             mode http
@@ -82,6 +90,7 @@ def nginx(settings: Settings, addresses: list[str], folder: str) -> str:
         f"server {address} weight={weight} {limits};"
         for address, weight in zip(addresses, settings["weights"], strict=True)
     )
+    retry_on = " ".join(settings.get("retry_on", ["error", "timeout"])) or "off"
     modules = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
     return f"""
         daemon off;
@@ -98,6 +107,7 @@ def nginx(settings: Settings, addresses: list[str], folder: str) -> str:
                 add_header X-Route $upstream_addr always;
                 proxy_read_timeout {settings["timeout"]};
                 proxy_connect_timeout {settings.get("connect_timeout", settings["timeout"])};
+                proxy_next_upstream {retry_on} {directives(settings, retry_non_idempotent="non_idempotent")};
                 proxy_next_upstream_tries {settings.get("retries", -1) + 1};
                 location / {{ proxy_pass http://none; }}
             }}

@@ -11,7 +11,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
 from pathlib import Path
@@ -33,10 +33,10 @@ def toml(value: object) -> str:
 class Run:
     """One balancer process and its backends. `cleanup` stops them."""
 
-    def __init__(self, case: Case, cleanup: ExitStack) -> None:
+    def __init__(self, case: Case, backends: Sequence[Backend], cleanup: ExitStack) -> None:
         self.case = case
         self.folder = cleanup.enter_context(tempfile.TemporaryDirectory())
-        self.backends = [cleanup.enter_context(closing(Backend())) for _ in case.settings["weights"]]
+        self.backends = [cleanup.enter_context(closing(backend)) for backend in backends]
         self.addresses = [backend.address for backend in self.backends]
         self.pending: dict[socket.socket, str] = {}
         self.responses: dict[str, str] = {}
@@ -73,6 +73,10 @@ class Run:
         connection.sendall(text.encode())
         return connection
 
+    def request(self, path: str) -> socket.socket:
+        method = {0: "GET", 1: "POST"}[self.case.settings.get("non_idempotent", 0)]
+        return self.send("front", f"{method} {path} HTTP/1.0\r\nContent-Length: 0\r\n\r\n")
+
     def statistics(self, column: str) -> list[str]:
         """HAProxy's value for each server, followed by that of their pool."""
         with self.send("stats", "show stat\n") as connection, connection.makefile() as table:
@@ -101,7 +105,7 @@ class Run:
             self.wait_until(self.is_settled)
             for _ in range(int(count)):
                 paths.append(f"/key{KEYS[len(paths)]}")
-                self.pending[self.send("front", f"GET {paths[-1]} HTTP/1.0\r\n\r\n")] = paths[-1]
+                self.pending[self.request(paths[-1])] = paths[-1]
                 self.wait_until(self.is_settled)
                 time.sleep(self.case.pace)
         return [self.result(path) for path in paths]
@@ -116,8 +120,9 @@ class Run:
         else:
             last, retries = route.split()
             attempts = int(retries) + 1
-            # Every case allows retries, so a 503 without any never left the balancer.
-            if status == "503" and attempts == 1:
+            # If failed connections are retried, a 503 without a retry never left the balancer.
+            reconnects = "conn-failure" in self.case.settings.get("retry_on", ["conn-failure"])
+            if status == "503" and attempts == 1 and reconnects:
                 last, attempts = "-", 0
         received = sum(backend.received.count(path) for backend in self.backends)
         return f"{last}{attempts}/{received}/{status}"
@@ -125,7 +130,7 @@ class Run:
 
 def record(case: Case) -> str:
     with ExitStack() as cleanup:
-        run = Run(case, cleanup)
+        run = Run(case, [Backend() for _ in case.settings["weights"]], cleanup)
         results = run.play()
     settings = dict(case.settings)
     if run.is_nginx and settings["policy"] == "hash_ring":

@@ -147,3 +147,60 @@ fn hedging_shortens_the_tail_only_with_independent_demands() {
     // The 25 ms are the sum of the hedge delay, four network hops and the service time.
     assert_eq!(independent.latency_ns.p99 / 1_000_000, 25);
 }
+
+#[test]
+fn only_http_checks_mark_overloaded_backends_down() {
+    let text = include_str!("../../cases/products/overloaded-checks.toml");
+    assert_eq!(traced(text, &[]).head.metrics["downs"], 0);
+    let http = "load-balancing.http_checks=true";
+    // The recording `haproxy-overloaded-checks` also has 6, once the queues have drained.
+    assert_eq!(traced(text, &[http, "workload.stop=40s", "duration=60s"]).head.metrics["downs"], 6);
+    assert_eq!(traced(text, &[http, "workload.rate=5/s"]).head.metrics["downs"], 0);
+}
+
+#[test]
+fn a_non_idempotent_request_is_executed_once_unless_the_balancer_repeats_it() {
+    let text = "protocol = 'load-balancing'\nduration = '20s'\ncluster.backends = 2\n\
+        workload = { rate = '1/s', arrivals = 'constant', stop = '1.5s' }\n\
+        [load-balancing]\nprofile = 'nginx-1.22'\ndemand = '2s'\ntimeout = '1s'\nmax_fails = 0\n\
+        non_idempotent = 1\nclient = { retries = 1, hedge_after = '100ms' }";
+    let counts = |set: &[&str]| {
+        let metrics = traced(text, set).head.metrics;
+        (metrics["served"], metrics["unsafe_retries"])
+    };
+    assert_eq!(counts(&[]), (1, 0));
+    assert_eq!(counts(&["load-balancing.retry_non_idempotent=true"]), (2, 1));
+    // Two attempts, each with two copies, each on two backends.
+    assert_eq!(counts(&["load-balancing.non_idempotent=0"]), (8, 0));
+}
+
+#[test]
+fn nginx_retries_a_post_that_never_connected() {
+    let set = ["profile=nginx-1.22", "timeout=1s", "non_idempotent=1"]
+        .map(|one| format!("load-balancing.{one}"));
+    let head = with_faults("{ at = '1ms', power_off = 'n1' }", &set.each_ref().map(String::as_str));
+    assert_eq!((head.operations.ok, head.metrics["unsafe_retries"]), (30, 0));
+    assert!(head.metrics["retries"] > 0);
+}
+
+#[test]
+fn the_products_names_are_accepted_or_explained() {
+    let digest = |policy| {
+        with_faults(
+            "",
+            &["load-balancing.weights=[5,2]", &format!("load-balancing.policy={policy}")],
+        )
+        .digest
+    };
+    for (theirs, ours) in [
+        ("roundrobin", "haproxy_roundrobin"),
+        ("static-rr", "haproxy_static_rr"),
+        ("leastconn", "haproxy_leastconn"),
+        ("least_conn", "nginx_least_conn"),
+        ("ip_hash", "hash_modulo"),
+    ] {
+        assert_eq!(digest(theirs), digest(ours), "{theirs}");
+    }
+    let error = super::load(SILENT, &["load-balancing.profile=envoy"]).err().unwrap();
+    assert!(error.contains("protocol = \"services\""), "{error}");
+}

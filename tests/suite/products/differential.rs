@@ -25,7 +25,7 @@ impl Observation {
         let outcome = match (status, deliveries) {
             (200, _) => "()",
             (502 | 503, 0) => "failed",
-            (502 | 504, _) => "unknown",
+            (502..=504, _) => "unknown",
             _ => panic!("unexpected status in {text}"),
         };
         let last_backend = text.as_bytes()[0].checked_sub(b'a').map(u32::from);
@@ -134,7 +134,7 @@ fn difference(line: &str) -> Option<(String, String)> {
 #[test]
 #[ignore = "full tier"]
 fn the_simulation_matches_the_recordings() {
-    assert_eq!(RECORDINGS.lines().count(), 147);
+    assert_eq!(RECORDINGS.lines().count(), 157);
     let differences: Vec<_> = RECORDINGS.lines().filter_map(difference).collect();
     assert!(differences.is_empty(), "{differences:#?}");
 }
@@ -147,6 +147,8 @@ fn a_wrong_setting_does_not_match() {
         ("haproxy-2.6/round_robin/refusal ", "retries = 2", "retries = 3"),
         ("haproxy-2.6/hash_ring/slow-start ", "36000s", "0s"),
         ("haproxy-2.6/hash_modulo/wt6 ", "wt6", "djb2"),
+        ("haproxy-2.6/round_robin/post ", "idempotent = false", "idempotent = true"),
+        ("nginx-1.22/round_robin/post ", "idempotent = 1", "idempotent = 0"),
         ("nginx-1.22/round_robin/recovery ", "4s", "40s"),
         ("nginx-1.22/hash_ring/full ", "127.0.0.1", "127.0.0.2"),
     ] {

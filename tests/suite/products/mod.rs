@@ -1,5 +1,6 @@
 //! Comparisons with HAProxy, nginx, etcd, ZooKeeper, Kafka and Flink.
 
+mod balancer_load;
 mod balancing;
 mod consensus;
 mod consul;

@@ -6,7 +6,8 @@ use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::time::{LocalTime, Span};
 use rehearsal_sim::view::View;
 
-use super::message::{Message, Status, Timer};
+use super::message::{CHECK_REJECTED, Message, NON_IDEMPOTENT, Status, Timer};
+use super::options::Options;
 use super::{Deploy, Fx, NodeRange, Policy};
 
 /// The metric names of each request class: its requests served, and their total waiting time.
@@ -20,9 +21,15 @@ pub(super) const CLASS_METRICS: [[&str; 2]; 4] = [
 /// The exit reason of a backend that shuts down for a deployment.
 const NEW_VERSION: &str = "it gets a new version";
 
-/// A request at a backend: the balancer that sent it, its ticket (request ID) and its priority
-/// class.
-type Job = (NodeId, u64, u8);
+/// A request or an HTTP health check at a backend.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+struct Job {
+    balancer: NodeId,
+    /// The request's ticket, or the check's sequence number.
+    id: u64,
+    class: u8,
+    is_check: bool,
+}
 
 /// The state of a backend.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -69,10 +76,16 @@ impl Backend {
     pub(super) fn on_message(&mut self, from: NodeId, message: Message, fx: &mut Fx<'_>) {
         match message {
             Message::Request { ticket, demand, class, .. } => {
-                self.on_request((from, ticket, class), demand, fx);
+                let class = class & !NON_IDEMPOTENT;
+                let job = Job { balancer: from, id: ticket, class, is_check: false };
+                self.on_request(job, demand, fx);
             }
             Message::Check { number } => {
-                fx.send(from, Message::Healthy { number, drains: self.is_draining });
+                let job = Job { balancer: from, id: number, class: 0, is_check: true };
+                match Options::of(fx).http_check() {
+                    Some(demand) => self.on_request(job, demand, fx),
+                    None => self.respond(job, Status::Done, fx),
+                }
             }
             _ => {}
         }
@@ -93,16 +106,15 @@ impl Backend {
 
     /// Admits a request to the station, or rejects it with 503 if the station is full.
     fn on_request(&mut self, job: Job, demand: Span, fx: &mut Fx<'_>) {
-        let (balancer, ticket, class) = job;
         // On a slow processor, the timer waits behind every queued request. Replies must not.
         if self.armed_for.is_some_and(|due| due < fx.now())
             && *self.overdue_at.get_or_insert(fx.now()) < fx.now()
         {
             self.complete_requests(fx);
         }
-        if self.station.arrive(fx.now(), job, demand, class).is_err() {
-            fx.count("overflows", 1);
-            fx.send(balancer, Message::Response { ticket, status: Status::Unavailable });
+        if self.station.arrive(fx.now(), job, demand, job.class).is_err() {
+            fx.count("overflows", (!job.is_check).into());
+            self.respond(job, Status::Unavailable, fx);
         }
         self.record_peak(fx);
         self.record_levels(fx);
@@ -113,15 +125,26 @@ impl Backend {
     fn complete_requests(&mut self, fx: &mut Fx<'_>) {
         self.armed_for = None;
         while let Some(completed) = self.station.finish_next(fx.now()) {
-            let (balancer, ticket, _) = completed.job;
-            fx.send(balancer, Message::Response { ticket, status: Status::Done });
-            record_served(&completed, fx);
+            self.respond(completed.job, Status::Done, fx);
+            if !completed.job.is_check {
+                record_served(&completed, fx);
+            }
         }
         self.record_levels(fx);
         self.arm_completion_timer(fx);
         if self.station.inside() == 0 {
             self.report_idle(fx);
         }
+    }
+
+    fn respond(&self, job: Job, status: Status, fx: &mut Fx<'_>) {
+        let response = if job.is_check {
+            let number = if status == Status::Done { job.id } else { job.id | CHECK_REJECTED };
+            Message::Healthy { number, drains: self.is_draining }
+        } else {
+            Message::Response { ticket: job.id, status }
+        };
+        fx.send(job.balancer, response);
     }
 
     /// Keeps [`Timer::Service`] armed for the station's next completion.
@@ -224,8 +247,7 @@ impl Backend {
 fn record_served(completed: &CompletedJob<Job>, fx: &mut Fx<'_>) {
     fx.count_per_node("served", 1);
     if !fx.config().classes.is_empty() {
-        let (_, _, class) = completed.job;
-        let [served, waited] = CLASS_METRICS[usize::from(class)];
+        let [served, waited] = CLASS_METRICS[usize::from(completed.job.class)];
         fx.count(served, 1);
         fx.count(waited, completed.began.since(completed.came).0);
     }

@@ -9,7 +9,7 @@ use rehearsal_sim::service::Outcome;
 use rehearsal_sim::time::{Span, SpanRange};
 use rehearsal_sim::view::View;
 
-use super::message::{Message, Status, Timer};
+use super::message::{Message, NON_IDEMPOTENT, Status, Timer};
 use super::options::{HedgeDemand, Options};
 use super::service::Request;
 use super::slots::{Deadlines, Slots};
@@ -76,6 +76,9 @@ impl Client {
             Some(HedgeDemand::Independent) => service_time(distribution, size, fx),
             Some(HedgeDemand::Same) | None => demand,
         };
+        let is_non_idempotent =
+            Options::of(fx).non_idempotent.is_some_and(|share| share.hits(fx.pick(u64::MAX)));
+        let class = if is_non_idempotent { class | NON_IDEMPOTENT } else { class };
         let request = PendingRequest {
             call,
             key,
@@ -94,12 +97,15 @@ impl Client {
     /// Sends a request under a new ticket (request ID), so that responses to earlier attempts are
     /// ignored.
     fn start_attempt(&mut self, request: PendingRequest, fx: &mut Fx<'_>) {
+        let is_idempotent = request.class & NON_IDEMPOTENT == 0;
         let ticket = self.requests.insert(request);
         let is_pending = |ticket| self.requests.contains(ticket);
         if let Some(delay) = self.timeouts.start(fx.now(), ticket, is_pending) {
             fx.arm(Timer::Timeout, delay);
         }
-        self.schedule_hedge(ticket, fx);
+        if is_idempotent {
+            self.schedule_hedge(ticket, fx);
+        }
         self.send_copy(ticket, fx);
     }
 
@@ -131,11 +137,12 @@ impl Client {
         }
     }
 
-    /// Replies to the application, unless the attempt failed and a retry is left.
+    /// Replies to the application, unless the attempt failed and a safe retry is left.
     fn end_attempt(&mut self, ticket: u64, status: Status, fx: &mut Fx<'_>) {
         let Some(mut request) = self.requests.remove(ticket) else { return };
         request.is_ambiguous |= status == Status::Unknown;
-        if status != Status::Done && request.retries < fx.config().client.retries {
+        let is_safe = request.class & NON_IDEMPOTENT == 0 || !request.is_ambiguous;
+        if status != Status::Done && is_safe && request.retries < fx.config().client.retries {
             return self.schedule_retry(&request, fx);
         }
         let outcome = match status {

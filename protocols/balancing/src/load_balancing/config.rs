@@ -20,6 +20,7 @@ use super::profile::Profile;
 #[serde(deny_unknown_fields, default)]
 #[schemars(extend("x-unsupported" = {
     "least_request": "is Envoy's name for the less loaded of two random choices: use \"power_of_d\"",
+    "envoy": "is modelled by another protocol: use protocol = \"services\", which has `least_request` and `outlier_detection`",
     "autoscale": "is not modelled, and the number of backends is fixed: use a [matrix] over `cluster.backends` to compare sizes",
 }))]
 pub struct Config {
@@ -27,7 +28,8 @@ pub struct Config {
     /// `hash_modulo` and `hash_ring`, and the defaults that differ between HAProxy and nginx.
     /// Default "haproxy-2.6".
     pub profile: Profile,
-    /// Load-balancing algorithm. Default "round_robin".
+    /// Load-balancing algorithm. Also accepts HAProxy's "roundrobin", "static-rr", "leastconn",
+    /// "source" and "uri", and nginx's "least_conn", "hash" and "ip_hash". Default "round_robin".
     pub policy: Policy,
     /// Number of backends that `power_of_d`, `ewma`, `peak_ewma` and `haproxy_random` sample and
     /// compare for each request. 1 to 16. Default 2.
@@ -93,7 +95,7 @@ pub struct Config {
     /// (`timeout server` in Debian's configuration), 60s for nginx (`proxy_read_timeout`).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub timeout: Option<Span>,
-    /// Maximum retries by a balancer after a failed connection or, with nginx, a response timeout.
+    /// Maximum retries by a balancer after the failures in `retry_on`.
     /// Default 3 for HAProxy; nginx tries each backend once.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retries: Option<u32>,
@@ -167,8 +169,10 @@ pub enum Policy {
     /// Weighted round robin, as implemented by the product in `profile`.
     RoundRobin,
     /// HAProxy's `roundrobin`, which supports weight changes at run time.
+    #[serde(alias = "roundrobin")]
     HaproxyRoundrobin,
     /// HAProxy's `static-rr`, which cycles through a precomputed schedule.
+    #[serde(alias = "static-rr")]
     HaproxyStaticRr,
     /// nginx's smooth weighted round robin.
     NginxRoundRobin,
@@ -182,8 +186,10 @@ pub enum Policy {
     /// Weighted least connections, as implemented by the product in `profile`.
     LeastConnections,
     /// HAProxy's `leastconn`, which ignores weights among idle backends.
+    #[serde(alias = "leastconn")]
     HaproxyLeastconn,
     /// nginx's `least_conn`.
+    #[serde(alias = "least_conn")]
     NginxLeastConn,
     /// Join the shortest queue (JSQ). Ignores weights and breaks ties at random.
     ShortestQueue,
@@ -204,6 +210,7 @@ pub enum Policy {
     /// shares are slightly uneven.
     HaproxyRandom,
     /// Modulo hashing of the request key (HAProxy's `hash-type map-based`, nginx's `hash`).
+    #[serde(alias = "source", alias = "uri", alias = "hash", alias = "ip_hash")]
     HashModulo,
     /// Consistent hashing of the request key (HAProxy's `hash-type consistent`, nginx's
     /// `hash ... consistent`). Removing a backend remaps only its own keys.

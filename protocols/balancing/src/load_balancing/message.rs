@@ -18,7 +18,7 @@ pub enum Message {
         key: u64,
         /// The payload size in bytes.
         size: u32,
-        /// The priority class, where 0 is the highest.
+        /// The priority class, where 0 is the highest. The top bit marks a non-idempotent request.
         class: u8,
     },
     /// The response to a request, which returns along the same path.
@@ -35,7 +35,7 @@ pub enum Message {
     },
     /// A backend's response to a health check.
     Healthy {
-        /// The sequence number of the check.
+        /// The sequence number of the check. The top bit marks a 503 response to an HTTP check.
         number: u64,
         /// Whether the backend is draining.
         drains: bool,
@@ -53,6 +53,12 @@ pub enum Message {
     Ready,
 }
 kinds!(Message { Request, Response, Check, Healthy, Load, Idle, Drain, Ready });
+
+// These are flags because `Message` is released, and cannot gain a field.
+/// The bit of a request's `class` that marks it as non-idempotent.
+pub(super) const NON_IDEMPOTENT: u8 = 1 << 7;
+/// The bit of a check response's `number` that marks the check as rejected.
+pub(super) const CHECK_REJECTED: u64 = 1 << 63;
 
 /// The outcome of a request, with the corresponding HTTP status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -86,13 +92,18 @@ impl protocol::Message for Message {
     fn fmt_message(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Message::Request { ticket, demand, key, size, class } => {
+                let method = if class & NON_IDEMPOTENT == 0 { "" } else { " POST" };
+                let class = class & !NON_IDEMPOTENT;
                 write!(
                     f,
-                    "Request | key={key} demand={demand} ticket={ticket} size={size} class={class}"
+                    "Request{method} | key={key} demand={demand} ticket={ticket} size={size} class={class}"
                 )
             }
             Message::Response { ticket, status } => {
                 write!(f, "Response {status:?} | ticket={ticket}")
+            }
+            Message::Healthy { number, .. } if number & CHECK_REJECTED != 0 => {
+                write!(f, "Healthy false | number={}", number & !CHECK_REJECTED)
             }
             _ => write!(f, "{self:?}"),
         }

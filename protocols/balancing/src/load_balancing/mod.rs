@@ -69,6 +69,8 @@
 //! |---|---|---|
 //! | At the connection limit, queue or reject. | HAProxy `maxconn`; nginx `max_conns` | `balancer/queues.rs`: `enqueue_or_reject`, `dispatch_queued` |
 //! | Retry a failed attempt, possibly elsewhere. | HAProxy `retries`, `option redispatch`; nginx `proxy_next_upstream` | `balancer/retries.rs`: `fail`, `schedule_retry` |
+//! | Retry only some failures and methods. | HAProxy `retry-on`; nginx `proxy_next_upstream` | `balancer/retries.rs`: `is_retryable` |
+//! | Queue a probe like a request. | HAProxy `option httpchk` | `backend.rs`: `on_message` |
 //! | Mark a backend down after failed probes. | HAProxy `check`, `fall`, `rise` | `balancer/active_checks.rs`: `on_check_result` |
 //! | Mark a backend down after failed requests. | nginx `max_fails`, `fail_timeout` | `balancer/passive_checks.rs`: `record_failure` |
 //! | Drain a backend before it shuts down. | HAProxy's `drain` state | `balancer/health.rs`: `set_draining`; `backend.rs`: `start_shutdown` |
@@ -187,6 +189,7 @@ impl Protocol for LoadBalancing {
         "busy_mean_milli",
         "waiting_mean_milli",
         "retries",
+        "unsafe_retries",
         "redispatches",
         "refusals",
         "broken",

@@ -5,6 +5,7 @@ use rehearsal_protocols_common::hashing::haproxy::Function;
 use rehearsal_protocols_common::limits;
 use rehearsal_sim::extension::ConfigExtension;
 use rehearsal_sim::protocol::ConfigDiagnostic;
+use rehearsal_sim::random::Probability;
 use rehearsal_sim::sorted::SortedSet;
 use rehearsal_sim::time::Span;
 use schemars::JsonSchema;
@@ -40,6 +41,45 @@ pub(super) struct Options {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("x-alias" = "hedge_service_time"))]
     pub(super) hedge_demand: Option<HedgeDemand>,
+    /// Make each of the `checks` a request that waits in the backend's queue, so that overload can
+    /// fail it (HAProxy's `option httpchk`). Default false: checks bypass the queue.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    http_checks: Option<bool>,
+    /// Service time of an HTTP check on a backend with speed 1. Default 1ms.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    check_service_time: Option<Span>,
+    /// Failures that a balancer retries (HAProxy's `retry-on`, nginx's `proxy_next_upstream`).
+    /// Default `["conn-failure"]` for HAProxy, `["error", "timeout"]` for nginx.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) retry_on: Option<Vec<RetryOn>>,
+    /// Fraction of requests that must not be repeated, such as POST. Clients do not hedge them, and
+    /// retry them only if no backend can have executed them. Default 0.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) non_idempotent: Option<Probability>,
+    /// Apply `retry_on` to a `non_idempotent` request even after it was sent to a backend. Default
+    /// true for HAProxy (false is `http-request disable-l7-retry if METH_POST`), false for nginx
+    /// (true is `proxy_next_upstream non_idempotent`).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) retry_non_idempotent: Option<bool>,
+}
+
+/// A class of failures to retry. Either profile accepts both products' names.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum RetryOn {
+    /// A refused connection or a connect timeout (HAProxy).
+    ConnFailure,
+    /// A connection that broke before the response (HAProxy).
+    EmptyResponse,
+    /// A response timeout (HAProxy).
+    ResponseTimeout,
+    /// A refused or broken connection (nginx).
+    Error,
+    /// A connect timeout or a response timeout (nginx).
+    Timeout,
+    /// A rejection by a backend whose `station.room` is full (nginx; HAProxy's "503").
+    #[serde(rename = "http_503", alias = "503")]
+    Http503,
 }
 
 /// A hash function of HAProxy's `hash-type`.
@@ -74,10 +114,20 @@ impl Options {
         hash_avalanche: None,
         addresses: None,
         hedge_demand: None,
+        http_checks: None,
+        check_service_time: None,
+        retry_on: None,
+        non_idempotent: None,
+        retry_non_idempotent: None,
     };
 
     pub(super) fn of<'a>(fx: &Fx<'a>) -> &'a Options {
         fx.config_extension().unwrap_or(Options::UNSET)
+    }
+
+    /// The service time of a health check, or `None` if checks bypass the backend's queue.
+    pub(super) fn http_check(&self) -> Option<Span> {
+        self.http_checks?.then(|| self.check_service_time.unwrap_or(Span::millis(1)))
     }
 
     /// Returns HAProxy's hash function, and whether the avalanche step follows it.
@@ -146,6 +196,11 @@ impl ConfigExtension for Options {
         needs("addresses", self.addresses.is_some(), nginx_ring);
         needs("queue_timeout", self.queue_timeout.is_some(), queue);
         needs("hedge_demand", self.hedge_demand.is_some(), hedging);
+        needs("http_checks", self.http_checks.is_some(), (config.checks.is_some(), "`checks`"));
+        let http = (self.http_check().is_some(), "`http_checks = true`");
+        needs("check_service_time", self.check_service_time.is_some(), http);
+        let share = (self.non_idempotent.is_some(), "`non_idempotent`");
+        needs("retry_non_idempotent", self.retry_non_idempotent.is_some(), share);
         remarks
     }
 }

@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::config::{Config, Policy};
-use super::options::Options;
+use super::options::{Options, RetryOn};
 
 /// The product whose behaviour and defaults the balancer emulates.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
@@ -29,7 +29,7 @@ pub struct FailureRules {
     /// HAProxy: `timeout server`, which has no default. Debian's configuration sets 50 s. nginx:
     /// `proxy_read_timeout`, 60 s.
     pub timeout: Span,
-    /// Whether a request that got no response is retried, although it may have been executed.
+    /// Whether a request that got no response is retried by default.
     ///
     /// HAProxy: no (`retry-on conn-failure`). nginx: yes (`proxy_next_upstream error timeout`).
     pub retries_silence: bool,
@@ -67,10 +67,28 @@ impl FailureRules {
 }
 
 impl Profile {
-    /// The default connect timeout. Debian's HAProxy configuration has 5 s. nginx needs none,
-    /// because it handles connect and read timeouts alike and both default to 60 s.
-    pub(super) fn connect_timeout(self, rules: &FailureRules) -> Option<Span> {
-        (self == Profile::Haproxy26).then(|| Span::secs(5).min(rules.timeout))
+    /// The connect timeout. Debian's HAProxy configuration has 5 s. nginx's default equals that of
+    /// its read timeout, so it needs one only if the two failures can be retried differently.
+    pub(super) fn connect_timeout(self, rules: &FailureRules, options: &Options) -> Option<Span> {
+        let can_differ = options.non_idempotent.is_some() || options.retry_on.is_some();
+        options.connect_timeout.or(match self {
+            Profile::Haproxy26 => Some(Span::secs(5).min(rules.timeout)),
+            Profile::Nginx122 => can_differ.then_some(rules.timeout),
+        })
+    }
+
+    /// The failures that are retried: HAProxy's `retry-on`, or nginx's `proxy_next_upstream`.
+    pub(super) fn retry_on(self, options: &Options) -> &[RetryOn] {
+        options.retry_on.as_deref().unwrap_or(match self {
+            Profile::Haproxy26 => &[RetryOn::ConnFailure],
+            Profile::Nginx122 => &[RetryOn::Error, RetryOn::Timeout],
+        })
+    }
+
+    /// Whether a non-idempotent request is retried after it was sent. HAProxy ignores the method.
+    /// nginx exempts POST, LOCK and PATCH (`ngx_http_upstream_next`).
+    pub(super) fn retries_non_idempotent(self, options: &Options) -> bool {
+        options.retry_non_idempotent.unwrap_or(self == Profile::Haproxy26)
     }
 
     /// Returns the product's defaults, overridden by the settings in `config`.

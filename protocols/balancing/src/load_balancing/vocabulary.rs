@@ -18,6 +18,8 @@ pub(super) const VOCABULARY: Vocabulary = Vocabulary {
         ("algorithm strategy method balance", "policy"),
         ("health_check health_checks healthcheck", "checks"),
         ("health_check_interval check_interval", "checks.interval"),
+        ("httpchk http_check check_type", "http_checks"),
+        ("proxy_next_upstream next_upstream", "retry_on"),
         ("unhealthy_threshold", "checks.fall"),
         ("healthy_threshold", "checks.rise"),
         ("queue_size queue_limit max_queue", "station.room"),

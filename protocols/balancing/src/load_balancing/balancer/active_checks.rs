@@ -18,6 +18,7 @@ use rehearsal_sim::time::Span;
 use super::health::UNCHECKED;
 use super::{Balancer, Bug, Fx, Health, Message, Picker, Timer};
 use crate::load_balancing::Checks;
+use crate::load_balancing::message::CHECK_REJECTED;
 use crate::load_balancing::options::Options;
 
 impl Balancer {
@@ -50,12 +51,12 @@ impl Balancer {
         fx: &mut Fx<'_>,
     ) {
         let health = &self.health[backend];
-        if !health.is_check_pending || health.check != number {
+        if !health.is_check_pending || health.check != number & !CHECK_REJECTED {
             return;
         }
         fx.disarm(Timer::NoHealth(backend as u32));
         self.set_draining(backend, is_draining, fx);
-        self.on_check_result(backend, true, fx);
+        self.on_check_result(backend, number & CHECK_REJECTED == 0, fx);
         mutant!(fx, Bug::ScheduleBeginsAnew, (), self.reset_policy(fx));
     }
 

@@ -28,6 +28,7 @@ use super::{Bug, Fx, NodeRange};
 pub use health::Health;
 use queues::Queues;
 use request::{PendingRequest, State, UNASSIGNED};
+use retries::Failure;
 
 /// The state of a load balancer. It is all in memory, so a restart resets it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -126,6 +127,9 @@ impl Balancer {
     /// Starts an attempt on the backend whose connection slot the request holds.
     fn attempt(&mut self, request: PendingRequest, fx: &mut Fx<'_>) {
         fx.count("dispatched", 1);
+        if !request.is_idempotent() && request.is_ambiguous() {
+            fx.count("unsafe_retries", 1);
+        }
         self.transmit(request, fx);
     }
 
@@ -148,6 +152,9 @@ impl Balancer {
         let Some(request) = self.requests.remove(ticket) else {
             return self.on_late_response(backend, fx);
         };
+        if status == Status::Unavailable && self.retries_rejection(&request, fx) {
+            return self.fail(request, Failure::Rejected, fx);
+        }
         let latency = fx.now().since(request.attempt_start());
         self.picker.policy().answered(backend, latency, fx.now());
         self.record_success(backend, fx);

@@ -4,6 +4,7 @@ use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::time::{LocalTime, Span};
 
 use super::Status;
+use crate::load_balancing::message::NON_IDEMPOTENT;
 
 /// The backend index of a request that has no backend.
 pub(super) const UNASSIGNED: u32 = u32::MAX;
@@ -71,11 +72,20 @@ impl PendingRequest {
         self.retry_state.as_ref().and_then(|state| state.connecting_since).unwrap_or(self.sent)
     }
 
+    #[inline]
+    pub(super) fn is_idempotent(&self) -> bool {
+        self.class & NON_IDEMPOTENT == 0
+    }
+
+    #[inline]
+    pub(super) fn is_ambiguous(&self) -> bool {
+        self.retry_state.as_ref().is_some_and(|state| state.is_ambiguous)
+    }
+
     /// The status to send to the client. An error becomes `Unknown` if an earlier attempt may have
     /// been executed.
     #[inline]
     pub(super) fn final_status(&self, status: Status) -> Status {
-        let is_ambiguous = self.retry_state.as_ref().is_some_and(|state| state.is_ambiguous);
-        if is_ambiguous && status != Status::Done { Status::Unknown } else { status }
+        if self.is_ambiguous() && status != Status::Done { Status::Unknown } else { status }
     }
 }

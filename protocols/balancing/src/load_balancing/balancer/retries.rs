@@ -3,25 +3,55 @@
 //! A request message also stands for the SYN of its connection. If the backend is unreachable, it
 //! is retransmitted after 1, 3, 7, ... seconds until the connect timeout expires.
 //!
-//! Sources: HAProxy 2.6, `stream_choose_redispatch` and `back_handle_st_cer`; nginx 1.22,
-//! `proxy_next_upstream`.
+//! Sources: HAProxy 2.6, `stream_choose_redispatch`, `back_handle_st_cer` and `do_l7_retry`;
+//! nginx 1.22, `proxy_next_upstream` and `ngx_http_upstream_next`.
 
 use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::{ConnectionEvent, Kinds, NodeId};
 use rehearsal_sim::time::{LocalTime, Span};
 
 use super::{Balancer, Bug, Fx, Message, PendingRequest, Picker, State, Status, Timer, UNASSIGNED};
+use crate::load_balancing::Profile;
+use crate::load_balancing::options::{Options, RetryOn};
 
 /// TCP's initial retransmission timeout (RFC 6298).
 const INITIAL_RTO: Span = Span::secs(1);
 
 /// Why an attempt failed.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Failure {
+pub(super) enum Failure {
     Refused,
     ConnectTimeout,
-    /// The response timed out or the connection broke. The backend may have executed the request.
-    NoResponse,
+    /// The connection broke before the response.
+    Broken,
+    ResponseTimeout,
+    /// The backend responded with 503.
+    Rejected,
+}
+
+impl Failure {
+    fn was_sent(self) -> bool {
+        !matches!(self, Failure::Refused | Failure::ConnectTimeout)
+    }
+
+    fn may_have_executed(self) -> bool {
+        matches!(self, Failure::Broken | Failure::ResponseTimeout)
+    }
+
+    /// Whether the settings allow a retry of `request` after this failure.
+    fn is_retryable(self, request: &PendingRequest, fx: &Fx<'_>) -> bool {
+        let (profile, options) = (fx.config().profile, Options::of(fx));
+        let conditions: &[RetryOn] = match self {
+            Failure::Refused => &[RetryOn::ConnFailure, RetryOn::Error],
+            Failure::ConnectTimeout => &[RetryOn::ConnFailure, RetryOn::Timeout],
+            Failure::Broken => &[RetryOn::EmptyResponse, RetryOn::Error],
+            Failure::ResponseTimeout => &[RetryOn::ResponseTimeout, RetryOn::Timeout],
+            Failure::Rejected => &[RetryOn::Http503],
+        };
+        let is_safe = request.is_idempotent() || !self.was_sent();
+        profile.retry_on(options).iter().any(|condition| conditions.contains(condition))
+            && (is_safe || profile.retries_non_idempotent(options))
+    }
 }
 
 impl Balancer {
@@ -60,7 +90,7 @@ impl Balancer {
         // requests. Leave those pending until their own refusals arrive, in any order.
         let grace = if was_refusing { INITIAL_RTO.0 } else { 0 };
         if let Some(until) = opened.0.checked_sub(grace) {
-            self.fail_sent(backend, LocalTime(until), Failure::NoResponse, fx);
+            self.fail_sent(backend, LocalTime(until), Failure::Broken, fx);
         }
     }
 
@@ -76,7 +106,7 @@ impl Balancer {
             // A refusal needs no handling here: `on_refusal` is called for each refused request.
             ConnectionEvent::Established | ConnectionEvent::Refused => return,
             ConnectionEvent::ConnectTimeout => Failure::ConnectTimeout,
-            _ => Failure::NoResponse,
+            _ => Failure::Broken,
         };
         self.fail_sent(backend, fx.now(), failure, fx);
     }
@@ -90,7 +120,7 @@ impl Balancer {
         });
         for ticket in sent.map(|(ticket, _)| ticket).collect::<Vec<u64>>() {
             let request = self.requests.remove(ticket).expect("the ticket was just listed");
-            if failure == Failure::NoResponse {
+            if failure == Failure::Broken {
                 fx.count("broken", 1);
             }
             self.fail(request, failure, fx);
@@ -103,7 +133,7 @@ impl Balancer {
         while let Some(ticket) = self.timeouts.pop_expired(now) {
             let Some(request) = self.requests.remove(ticket) else { continue };
             fx.count("timeouts", 1);
-            self.fail(request, Failure::NoResponse, fx);
+            self.fail(request, Failure::ResponseTimeout, fx);
         }
         if let Some(delay) = self.timeouts.next_delay(now, |ticket| self.requests.contains(ticket))
         {
@@ -144,33 +174,49 @@ impl Balancer {
     }
 
     /// Retries a request whose attempt failed, or returns the error to the client.
-    fn fail(&mut self, mut request: PendingRequest, failure: Failure, fx: &mut Fx<'_>) {
-        let (backend, rules) = (request.backend(), self.rules);
+    pub(super) fn fail(&mut self, mut request: PendingRequest, failure: Failure, fx: &mut Fx<'_>) {
+        let backend = request.backend();
         self.record_failure(backend, fx);
         if failure == Failure::ConnectTimeout {
             fx.count("timeouts", 1);
             fx.count("connect_timeouts", 1);
         }
-        if failure == Failure::NoResponse && !rules.retries_silence {
+        let is_retryable = failure.is_retryable(&request, fx);
+        if failure.may_have_executed() && !is_retryable {
             return self.abandon(&request, fx);
         }
-        let state = request.retry_state.get_or_insert_default();
-        // If `retries` is unset, the request may try each backend once. Without redispatch it
-        // cannot change backends, so it gets no retry.
-        let limit = rules.retries.unwrap_or(if rules.redispatch { u32::MAX } else { 0 });
-        let is_exhausted = state.retries >= limit;
-        let is_last = is_exhausted || state.tried.len() + 1 >= self.backends.count();
-        state.is_ambiguous |= match failure {
-            Failure::Refused => false,
-            // If the last attempt cannot connect, nginx returns 504, as for a response timeout.
-            Failure::ConnectTimeout => rules.retries_silence && is_last,
-            Failure::NoResponse => true,
-        };
+        let is_exhausted = !is_retryable || self.is_out_of_retries(&request);
+        // If the last attempt cannot connect, nginx returns 504, as for a response timeout.
+        let is_gateway_timeout = failure == Failure::ConnectTimeout
+            && fx.config().profile == Profile::Nginx122
+            && (is_exhausted || self.is_out_of_backends(&request));
+        request.retry_state.get_or_insert_default().is_ambiguous |=
+            failure.may_have_executed() || is_gateway_timeout;
         if is_exhausted {
             self.respond(&request, Status::Unavailable, fx);
             return self.release(backend, fx);
         }
         self.schedule_retry(request, failure, fx);
+    }
+
+    /// Whether a 503 response is retried. If not, it is relayed like any other response, and does
+    /// not count towards `max_fails`.
+    pub(super) fn retries_rejection(&self, request: &PendingRequest, fx: &Fx<'_>) -> bool {
+        Failure::Rejected.is_retryable(request, fx)
+            && !self.is_out_of_retries(request)
+            && !self.is_out_of_backends(request)
+    }
+
+    /// If `retries` is unset, the request may try each backend once. Without redispatch it cannot
+    /// change backends, so it gets no retry.
+    fn is_out_of_retries(&self, request: &PendingRequest) -> bool {
+        let limit = self.rules.retries.unwrap_or(if self.rules.redispatch { u32::MAX } else { 0 });
+        request.retry_state.as_ref().map_or(0, |state| state.retries) >= limit
+    }
+
+    /// Whether the request may try each backend only once, and is at the last one.
+    fn is_out_of_backends(&self, request: &PendingRequest) -> bool {
+        self.rules.avoids_all && request.tried().len() + 1 >= self.backends.count()
     }
 
     /// Gives up on a request that the backend may have executed, because a retry could execute it
@@ -197,7 +243,9 @@ impl Balancer {
         let state = request.retry_state.get_or_insert_default();
         state.retries += 1;
         state.connecting_since = None;
-        let mut is_immediate = failure == Failure::ConnectTimeout;
+        // HAProxy waits only after a refusal.
+        let mut is_immediate = failure == Failure::ConnectTimeout
+            || (failure.was_sent() && fx.config().profile == Profile::Haproxy26);
         if self.redispatches(backend, state.retries) {
             fx.count("redispatches", 1);
             self.release(backend, fx);

@@ -31,7 +31,7 @@ impl Balancer {
         let balancer = Balancer {
             backends,
             rules,
-            connect_timeout: options.connect_timeout.or(config.profile.connect_timeout(&rules)),
+            connect_timeout: config.profile.connect_timeout(&rules, options),
             picker,
             health: Health::all(&pool),
             has_failures: false,
