@@ -97,7 +97,7 @@ enum Command {
     Compare(compare::Args),
     /// List scenarios, protocols, properties, bugs, models and other built-in items
     List(list::Args),
-    /// Write a starter scenario for a protocol, or import one from traces
+    /// Write a starter scenario for a protocol, or import one from traces, HAProxy or nginx
     New(new::Args),
     /// Step forward and backward through a run and inspect the causes of events
     #[command(arg = bin::arg())]

@@ -1,9 +1,10 @@
-//! `rehearsal new`: writes a starter scenario for a protocol, or imports one from traces.
+//! `rehearsal new`: writes a starter scenario for a protocol, or imports one from traces or from a
+//! load balancer's configuration.
 
 use std::path::PathBuf;
 
 use indicatif::ProgressBar;
-use rehearsal_import::{Import, PROTOCOL, Progress};
+use rehearsal_import::{Import, PROTOCOL, Progress, balancer};
 use rehearsal_sim::catalog::Entry;
 
 use super::overwrite::Kind;
@@ -19,9 +20,13 @@ const SPANS_PER_LINE: u64 = 200_000;
 pub(crate) struct Args {
     /// Protocol name (see `list protocols`)
     protocol: String,
-    /// Build a `services` scenario from OTLP, Jaeger or Zipkin JSON: files, folders, or `-` for stdin
-    #[arg(long, value_name = "TRACES", num_args = 1.., value_hint = clap::ValueHint::AnyPath)]
+    /// Build a `services` scenario from OTLP, Jaeger or Zipkin JSON, or a `load-balancing` scenario
+    /// from haproxy.cfg or nginx.conf: files, folders, or `-` for stdin
+    #[arg(long, value_name = "PATH", num_args = 1.., value_hint = clap::ValueHint::AnyPath)]
     from: Vec<PathBuf>,
+    /// The HAProxy backend or nginx upstream to import, if there are several
+    #[arg(long, alias = "upstream", value_name = "NAME", requires = "from")]
+    backend: Option<String>,
     /// Output file, or `-` for stdout; never overwrites a file [default: PROTOCOL.toml]
     #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
     out: Option<PathBuf>,
@@ -35,16 +40,26 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
             format!("the protocols are {}", names.join(", ")),
         ));
     };
-    if !args.from.is_empty() && entry.name != PROTOCOL {
+    let is_balancer = entry.name == balancer::PROTOCOL;
+    if !is_balancer && args.backend.is_some() {
+        let what = format!("`--backend` applies only to `{}`", balancer::PROTOCOL);
+        return Err(Failure::new(what, "remove it"));
+    }
+    if !args.from.is_empty() && entry.name != PROTOCOL && !is_balancer {
         return Err(Failure::new(
             format!("`--from` cannot build a scenario for `{}`", entry.name),
-            format!("use `{} new {PROTOCOL} --from TRACES`", options::program()),
+            format!(
+                "use `{} new {PROTOCOL} --from TRACES` or `new {} --from CONFIG`",
+                options::program(),
+                balancer::PROTOCOL
+            ),
         ));
     }
     let path = args.out.clone().unwrap_or_else(|| PathBuf::from(format!("{}.toml", args.protocol)));
     probe_output(&path, Kind::Starter)?;
     let text = match &args.from[..] {
         [] => rehearsal_scenarios::starter(entry),
+        files if is_balancer => import_balancer(files, args.backend.as_deref(), catalog)?,
         traces => import(traces, catalog)?,
     };
     put_file(&path, text)?;
@@ -59,6 +74,21 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
         options::program()
     ))?;
     Ok(Exit::Held)
+}
+
+/// Imports a load balancer's configuration, prints a summary to stderr and returns the scenario.
+fn import_balancer(
+    files: &[PathBuf],
+    backend: Option<&str>,
+    catalog: &[Entry],
+) -> Result<String, Failure> {
+    let import = balancer::import(files, backend, catalog)?;
+    import.warnings.iter().for_each(|warning| console::warn(warning));
+    console::err(&format!(
+        "imported {}; the service time, request rate and fault are placeholders\n",
+        counted(import.servers, "server")
+    ));
+    Ok(import.scenario)
 }
 
 /// Imports traces, prints a summary to stderr and returns the scenario.

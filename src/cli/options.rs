@@ -8,6 +8,7 @@ use std::sync::{Once, OnceLock};
 use rehearsal_experiments::runner::Options;
 pub(crate) use rehearsal_experiments::text::path_argument as file;
 use rehearsal_experiments::text::{quote, shorten};
+use rehearsal_import::balancer;
 use rehearsal_scenarios::{Loaded, MAX_POINTS, Report, Request, Severity, Variants};
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::RunOptions;
@@ -47,7 +48,8 @@ pub(crate) struct Scenario {
 impl Scenario {
     /// Loads the scenario; prints its warnings and notes.
     pub(crate) fn load(&self, catalog: &[Entry]) -> Result<Loaded, Failure> {
-        let mut loaded = rehearsal_scenarios::load(&self.request(), catalog)?;
+        let mut loaded = rehearsal_scenarios::load(&self.request(), catalog)
+            .map_err(|report| self.failure(report))?;
         bin::attach(std::slice::from_mut(&mut loaded))?;
         print_diagnostics(&loaded.remarks);
         Ok(loaded)
@@ -63,9 +65,22 @@ impl Scenario {
 
     /// Like [`Scenario::load_all`], but does not print warnings and notes.
     pub(crate) fn load_all_quietly(&self, catalog: &[Entry]) -> Result<Variants, Failure> {
-        let mut variants = rehearsal_scenarios::load_all(&self.request(), catalog)?;
+        let mut variants = rehearsal_scenarios::load_all(&self.request(), catalog)
+            .map_err(|report| self.failure(report))?;
         bin::attach(&mut variants.points)?;
         Ok(variants)
+    }
+
+    /// Replaces the syntax error for a load balancer's configuration, which could quote a secret.
+    fn failure(&self, report: Report) -> Failure {
+        if !balancer::is_configuration(Path::new(&self.source)) {
+            return report.into();
+        }
+        let name = console::escape_controls(&file(&self.source));
+        Failure::new(
+            format!("{name} is a load balancer's configuration, not a scenario"),
+            format!("import it: {} new {} --from {name}", program(), balancer::PROTOCOL),
+        )
     }
 
     pub(crate) fn request(&self) -> Request<'_> {

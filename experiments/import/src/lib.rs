@@ -4,6 +4,8 @@
 //! files --read--> spans --tree--> traces --requests--> calls between services --model--> scenario
 //! ```
 //!
+//! [`balancer`] imports HAProxy and nginx configurations.
+//!
 //! **Unstable.** This crate serves the `rehearsal` command, and its API may change in any release.
 //! It returns data and never prints. `docs/guides/importing-traces.md` describes its rules.
 
@@ -12,6 +14,7 @@
     reason = "the limits bound every count and duration, and floats are rounded on purpose"
 )]
 
+pub mod balancer;
 mod distribution;
 mod fit;
 mod model;

@@ -1,5 +1,6 @@
-//! `rehearsal new services --from TRACES`.
+//! `rehearsal new services --from TRACES`, and the import of load balancers.
 
+mod balancers;
 mod formats;
 mod limits;
 mod model;
