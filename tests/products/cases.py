@@ -98,8 +98,22 @@ def retry_conditions_and_http_checks() -> Iterator[Case]:
     yield case("http-checks", "uuu:4 huu:6 hru:3 uru:6 uuu:6", base, checks=checks, http_checks=True)
 
 
+def blind_round() -> Iterator[Case]:
+    common: Settings = {"timeout": "1s", "connect_timeout": "200ms", "weights": [2, 3, 1]}
+    base = common | {"profile": "haproxy-2.6", "policy": "hash_ring", "redispatch": True}
+    phases = "uhu:6 rhu:5 ush:5 uuu:4"
+    yield case("blind-timeouts", phases, base, retries=2, retry_on=["conn-failure", "response-timeout"])
+    base |= {"policy": "least_connections", "retry_on": ["response-timeout"], "non_idempotent": 1}
+    yield case("blind-no-reconnect", "huu:5 hru:6 hhs:4 hhh:1 uuu:5", base)
+    base = common | {"profile": "nginx-1.22", "policy": "least_connections", "fail_timeout": NEVER}
+    yield case("blind-post", "uhu:4 ruu:4 ush:7 hur:6 uuu:5", base, non_idempotent=1, max_fails=4)
+    base |= {"policy": "hash_modulo", "retry_on": ["timeout"], "retries": 1, "max_fails": 5}
+    yield case("blind-timeouts", "hsu:5 urh:7 suu:6 uuu:6", base)
+
+
 CASES = [
     *(one for policy in NGINX_POLICIES for one in nginx(policy)),
     *(one for policy in HAPROXY_POLICIES for one in haproxy(policy)),
     *retry_conditions_and_http_checks(),
+    *blind_round(),
 ]
