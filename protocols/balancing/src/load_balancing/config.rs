@@ -115,7 +115,8 @@ pub struct Config {
     /// HAProxy's static policies and nginx's policies ignore it. Default 0s: no ramp-up.
     #[schemars(extend("x-requires" = [
         { "policy": { "not": [
-            "haproxy_static_rr", "nginx_round_robin", "nginx_least_conn", "block_round_robin"
+            "haproxy_static_rr", "nginx_round_robin", "nginx_least_conn", "block_round_robin",
+            "static-rr", "least_conn"
         ] } },
         {
             "policy": { "not": ["random", "idle_queue", "ewma", "peak_ewma", "first"] },
