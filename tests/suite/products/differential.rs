@@ -134,7 +134,7 @@ fn difference(line: &str) -> Option<(String, String)> {
 #[test]
 #[ignore = "full tier"]
 fn the_simulation_matches_the_recordings() {
-    assert_eq!(RECORDINGS.lines().count(), 157);
+    assert_eq!(RECORDINGS.lines().count(), 161);
     let differences: Vec<_> = RECORDINGS.lines().filter_map(difference).collect();
     assert!(differences.is_empty(), "{differences:#?}");
 }
