@@ -181,6 +181,9 @@ fn nginx_retries_a_post_that_never_connected() {
     let head = with_faults("{ at = '1ms', power_off = 'n1' }", &set.each_ref().map(String::as_str));
     assert_eq!((head.operations.ok, head.metrics["unsafe_retries"]), (30, 0));
     assert!(head.metrics["retries"] > 0);
+    // With this seed, a retry follows a connect timeout that counts as a 504.
+    let head = run(&bundled("load-balancing/swarm-http", &[])[0], 381).head;
+    assert_eq!(head.metrics["unsafe_retries"], 0);
 }
 
 #[test]

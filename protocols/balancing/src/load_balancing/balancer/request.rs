@@ -50,6 +50,8 @@ pub(super) struct RetryState {
     /// Whether an earlier attempt may have been executed, so that an error must be reported as an
     /// unknown outcome.
     pub(super) is_ambiguous: bool,
+    /// Whether an error is reported as 504 although no connection was made.
+    pub(super) is_gateway_timeout: bool,
     /// The start of the current attempt, if it found the backend unreachable.
     pub(super) connecting_since: Option<LocalTime>,
 }
@@ -86,6 +88,10 @@ impl PendingRequest {
     /// been executed.
     #[inline]
     pub(super) fn final_status(&self, status: Status) -> Status {
-        if self.is_ambiguous() && status != Status::Done { Status::Unknown } else { status }
+        let is_unknown = self
+            .retry_state
+            .as_ref()
+            .is_some_and(|state| state.is_ambiguous || state.is_gateway_timeout);
+        if is_unknown && status != Status::Done { Status::Unknown } else { status }
     }
 }

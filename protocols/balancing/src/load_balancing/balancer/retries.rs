@@ -190,8 +190,9 @@ impl Balancer {
         let is_gateway_timeout = failure == Failure::ConnectTimeout
             && fx.config().profile == Profile::Nginx122
             && (is_exhausted || self.is_out_of_backends(&request));
-        request.retry_state.get_or_insert_default().is_ambiguous |=
-            failure.may_have_executed() || is_gateway_timeout;
+        let state = request.retry_state.get_or_insert_default();
+        state.is_ambiguous |= failure.may_have_executed();
+        state.is_gateway_timeout |= is_gateway_timeout;
         if is_exhausted {
             self.respond(&request, Status::Unavailable, fx);
             return self.release(backend, fx);
