@@ -81,7 +81,7 @@ fn nginx_directives_are_translated_or_listed() {
     for (old, new, expected) in [
         ("2s;", "1m30s;", "\ntimeout = \"90s\""),
         ("http_503", "non_idempotent", "retry_non_idempotent = true"),
-        ("error timeout http_503", "off", "retry_on = []"),
+        ("error timeout http_503", "off", "retry_on = []|coarse_fail_timeout = true"),
         ("proxy_pass http://", "fastcgi_read_timeout 7; fastcgi_pass ", "\ntimeout = \"7s\""),
         ("weight=2", "weight=1000", "256,  # n1|scaled"),
         ("least_conn", "hash $request_uri consistent", "addresses = [\"127.0.0.1:8001\", "),

@@ -46,6 +46,7 @@ fn a_wrong_setting_does_not_match_under_load() {
     for (name, wrong) in [
         ("haproxy-overloaded-checks", "load-balancing.http_checks=false"),
         ("haproxy-full-backend", "load-balancing.retry_on=['conn-failure']"),
+        ("nginx-blind-shedding", "load-balancing.coarse_fail_timeout=false"),
         ("nginx-killed-posts", "load-balancing.non_idempotent=0"),
     ] {
         assert!(!differences(name, &[wrong]).is_empty(), "{name}");

@@ -21,6 +21,9 @@ pub(super) fn write(mut pool: Pool) -> Result<Import, Failure> {
         return Err(Failure::new(what, "enable at least one server"));
     };
     merge_server_settings(&mut pool);
+    if pool.settings.get("max_fails").is_some_and(|count| count != "0") {
+        pool.set("coarse_fail_timeout", true);
+    }
     let heaviest = scale_weights(&mut pool);
     let total: u32 = pool.servers.iter().map(|server| server.weight).sum();
     let rate = (RATE_PER_BACKEND * total / heaviest).min(MAX_RATE);

@@ -48,6 +48,10 @@ pub(super) struct Options {
     /// Service time of an HTTP check on a backend with speed 1. Default 1ms.
     #[serde(skip_serializing_if = "Option::is_none")]
     check_service_time: Option<Span>,
+    /// Measure `fail_timeout` with a clock that counts whole seconds, as nginx does. A backend then
+    /// stays marked down for up to 1s longer. Default false.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) coarse_fail_timeout: Option<bool>,
     /// Failures that a balancer retries (HAProxy's `retry-on`, nginx's `proxy_next_upstream`).
     /// Default `["conn-failure"]` for HAProxy, `["error", "timeout"]` for nginx.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -116,6 +120,7 @@ impl Options {
         hedge_demand: None,
         http_checks: None,
         check_service_time: None,
+        coarse_fail_timeout: None,
         retry_on: None,
         non_idempotent: None,
         retry_non_idempotent: None,
@@ -199,6 +204,8 @@ impl ConfigExtension for Options {
         needs("http_checks", self.http_checks.is_some(), (config.checks.is_some(), "`checks`"));
         let http = (self.http_check().is_some(), "`http_checks = true`");
         needs("check_service_time", self.check_service_time.is_some(), http);
+        let passive = (config.profile.rules(config).max_fails > 0, "`max_fails` above 0");
+        needs("coarse_fail_timeout", self.coarse_fail_timeout.is_some(), passive);
         let share = (self.non_idempotent.is_some(), "`non_idempotent`");
         needs("retry_non_idempotent", self.retry_non_idempotent.is_some(), share);
         remarks

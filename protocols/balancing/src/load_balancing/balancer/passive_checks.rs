@@ -5,7 +5,20 @@
 //!
 //! Source: nginx 1.22, `max_fails` and `fail_timeout`, in `ngx_http_upstream_round_robin.c`.
 
+use rehearsal_sim::time::{LocalTime, Span};
+
 use super::{Balancer, Fx, Timer};
+use crate::load_balancing::options::Options;
+
+/// How long the `fail_timeout` that starts at `start` lasts. nginx tests
+/// `now - checked <= fail_timeout` in whole seconds, which holds until the last second has ended.
+fn fail_timeout(start: LocalTime, fx: &Fx<'_>) -> Span {
+    let (timeout, second) = (fx.config().fail_timeout, Span::secs(1).0);
+    match Options::of(fx).coarse_fail_timeout {
+        Some(true) => Span(timeout.0.saturating_add(second - start.0 % second)),
+        _ => timeout,
+    }
+}
 
 impl Balancer {
     /// Counts a failed attempt, and marks the backend down if it has reached `max_fails`.
@@ -24,7 +37,7 @@ impl Balancer {
 
     /// Takes a backend out of rotation for `fail_timeout`.
     fn mark_down(&mut self, backend: usize, fx: &mut Fx<'_>) {
-        fx.arm(Timer::Return(backend as u32), fx.config().fail_timeout);
+        fx.arm(Timer::Return(backend as u32), fail_timeout(fx.now(), fx));
         if !std::mem::replace(&mut self.health[backend].is_passively_down, true) {
             fx.count("put_aside", 1);
             self.on_health_change(backend, fx);
@@ -46,7 +59,7 @@ impl Balancer {
             return;
         }
         let health = &mut self.health[backend];
-        if fx.now().since(health.checked_at) > fx.config().fail_timeout {
+        if fx.now().since(health.checked_at) > fail_timeout(health.checked_at, fx) {
             health.checked_at = fx.now();
         }
         if health.fails >= max_fails && self.backends.count() > 1 {
