@@ -72,7 +72,7 @@ impl Point {
 /// One axis of a matrix.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Axis {
-    /// The key of the setting that the axis varies, such as `network.loss`.
+    /// The key of the setting that the axis varies, such as `network.loss`. Commas separate several.
     pub key: String,
     /// The axis values, in source order.
     pub values: Vec<Setting>,
@@ -81,11 +81,21 @@ pub struct Axis {
 /// A matrix axis with the source locations of its key and values.
 #[derive(Clone, Debug)]
 pub(crate) struct SpannedAxis {
-    path: Path,
+    /// The settings that take each value.
+    paths: Vec<Path>,
     key: Site,
     values: Vec<Tree>,
     /// Whether it comes from `--matrix`, which accepts ranges.
     is_flag: bool,
+}
+
+/// Parses the key of an axis, which is one setting or several with commas between them.
+fn parse_key(key: &str) -> Option<Vec<Path>> {
+    key.split(',').map(Path::parse).collect()
+}
+
+fn key_of(paths: &[Path]) -> String {
+    Vec::from_iter(paths.iter().map(Path::to_string)).join(",")
 }
 
 /// The axes of a scenario's matrix. The last axis varies fastest.
@@ -118,16 +128,22 @@ fn collect(
     let mut entries: Vec<_> = table.iter().collect();
     entries.compact_sort_by_key(|(_, value)| value.key.start);
     for (key, value) in entries {
-        let Some(path) = Path::parse(key).map(|path| at.join(&path)) else {
-            findings.push(diagnose::set_bad_key(value.key.clone()));
+        let Some(mut paths) = parse_key(key) else {
+            findings.push(diagnose::bad_axis_key(value.key.clone()));
             continue;
         };
+        if paths.len() > 1 && (!at.0.is_empty() || value.table().is_some()) {
+            findings.push(diagnose::bad_axis_key(value.key.clone()));
+            continue;
+        }
+        paths[0] = at.join(&paths[0]);
+        let path = &paths[0];
         match &value.data {
-            Data::Table(inner) => collect(inner, &path, axes, findings),
+            Data::Table(inner) => collect(inner, path, axes, findings),
             Data::Scalar(_) => findings.push(diagnose::axis_without_list(value)),
             Data::List(_) => {
-                if let Some(earlier) = axes.insert(path.to_string(), value.clone()) {
-                    let twice = diagnose::duplicate_axis(value.key.clone(), earlier.key, &path);
+                if let Some(earlier) = axes.insert(key_of(&paths), value.clone()) {
+                    let twice = diagnose::duplicate_axis(value.key.clone(), earlier.key, path);
                     findings.push(twice);
                 }
             }
@@ -147,9 +163,9 @@ pub(crate) fn take(
     let mut site = written.as_ref().map(|matrix| matrix.site.clone());
     let mut axes = Vec::new();
     for (key, value) in written.iter().filter_map(Tree::table).flatten() {
-        let path = Path::parse(key).expect("`flatten` made every axis key a valid path");
+        let paths = parse_key(key).expect("`flatten` made every axis key a valid path");
         let values = value.list().unwrap_or_default().to_vec();
-        axes.push(SpannedAxis { path, key: value.key.clone(), values, is_flag: false });
+        axes.push(SpannedAxis { paths, key: value.key.clone(), values, is_flag: false });
     }
     // The axes of a base file come first. Base files are read later, so they have higher source
     // indexes.
@@ -157,7 +173,7 @@ pub(crate) fn take(
     for flag in flags {
         let Some(axis) = parse_flag(sources, flag, findings) else { continue };
         site.get_or_insert_with(|| axis.key.clone());
-        match axes.iter_mut().find(|known| known.path == axis.path) {
+        match axes.iter_mut().find(|known| known.paths.iter().all(|it| axis.paths.contains(it))) {
             Some(known) => *known = axis,
             None => axes.push(axis),
         }
@@ -189,8 +205,8 @@ fn parse_flag(
         return None;
     };
     let site = overrides::trimmed(source, text, 0, key.len());
-    let Some(path) = Path::parse(key.trim()) else {
-        findings.push(diagnose::set_bad_key(site));
+    let Some(paths) = parse_key(key) else {
+        findings.push(diagnose::bad_axis_key(site));
         return None;
     };
     let before = findings.len();
@@ -202,7 +218,7 @@ fn parse_flag(
             findings.push(diagnose::axis_value_missing(value_site));
             continue;
         }
-        match range::expand(value).filter(|_| path != Path::of("title")) {
+        match range::expand(value).filter(|_| paths != [Path::of("title")]) {
             None => read.extend(overrides::read(value, value_site, findings)),
             Some(Ok(values)) => read.extend(values.iter().filter_map(|value| {
                 let tree = overrides::read(value, value_site.clone(), findings)?;
@@ -215,7 +231,7 @@ fn parse_flag(
         }
     }
     (findings.len() == before).then_some(SpannedAxis {
-        path,
+        paths,
         key: site,
         values: read,
         is_flag: true,
@@ -251,21 +267,25 @@ pub(crate) fn split_list(text: &str) -> Vec<(usize, usize)> {
 
 /// Reports forbidden, overlapping and empty axes, and duplicate values.
 fn validate_axes(axes: &[SpannedAxis], findings: &mut Vec<Finding>) {
-    for (at, axis) in axes.iter().enumerate() {
-        if let [Step::Key(first), ..] = axis.path.0.as_slice()
+    let keys = axes.iter().flat_map(|axis| axis.paths.iter().map(move |path| (axis, path)));
+    for (at, (axis, path)) in keys.clone().enumerate() {
+        if let [Step::Key(first), ..] = path.0.as_slice()
             && ["extends", "matrix", "seed"].contains(&first.as_str())
         {
             findings.push(diagnose::forbidden_axis(axis.key.clone(), first));
         }
-        let earlier = axes[..at].iter().find(|other| {
-            other.path.is_prefix_of(&axis.path) || axis.path.is_prefix_of(&other.path)
-        });
-        if let Some(earlier) = earlier {
+        let earlier = keys
+            .clone()
+            .take(at)
+            .find(|(_, other)| other.is_prefix_of(path) || path.is_prefix_of(other));
+        if let Some((earlier, _)) = earlier {
             findings.push(diagnose::axes_overlap(
-                (axis.key.clone(), &axis.path),
-                (earlier.key.clone(), &earlier.path),
+                (axis.key.clone(), &key_of(&axis.paths)),
+                (earlier.key.clone(), &key_of(&earlier.paths)),
             ));
         }
+    }
+    for axis in axes {
         if axis.values.is_empty() {
             findings.push(diagnose::axis_without_values(axis.key.clone()));
         }
@@ -296,12 +316,13 @@ impl Matrix {
 
     /// Returns the keys that the axes set.
     pub(crate) fn paths(&self) -> impl Iterator<Item = &Path> {
-        self.axes.iter().map(|axis| &axis.path)
+        self.axes.iter().flat_map(|axis| &axis.paths)
     }
 
-    /// Whether an axis would overwrite a command-line override of `path`.
-    pub(crate) fn hides(&self, path: &Path) -> bool {
-        self.axes.iter().any(|axis| axis.path.is_prefix_of(path))
+    /// The key of the axis that would overwrite a command-line override of `path`.
+    pub(crate) fn axis_over(&self, path: &Path) -> Option<String> {
+        let hides = |axis: &&SpannedAxis| axis.paths.iter().any(|own| own.is_prefix_of(path));
+        self.axes.iter().find(hides).map(|axis| key_of(&axis.paths))
     }
 
     /// Whether `site` lies within an axis key or value. A diagnostic there need not name its matrix
@@ -339,7 +360,7 @@ impl Matrix {
     /// Returns the axes without their source locations.
     pub(crate) fn public_axes(&self) -> Vec<Axis> {
         let axis = |axis: &SpannedAxis| {
-            let key = axis.path.to_string();
+            let key = key_of(&axis.paths);
             let value = |value: &Tree| Setting { key: key.clone(), value: value.to_json() };
             Axis { values: axis.values.iter().map(value).collect(), key }
         };
@@ -362,7 +383,7 @@ impl Matrix {
     /// Returns the point with the given number, counted from 1.
     pub(crate) fn point(&self, number: u32) -> Point {
         let setting = |(axis, value): (&SpannedAxis, &Tree)| Setting {
-            key: axis.path.to_string(),
+            key: key_of(&axis.paths),
             value: value.to_json(),
         };
         let settings = self.values_at(number).into_iter().map(setting).collect();
@@ -379,8 +400,8 @@ impl Matrix {
         for (axis, value) in self.values_at(number) {
             let mut value = value.clone();
             value.key = axis.key.clone();
-            if let Err(finding) = overrides::put(tree, &axis.path, value, &axis.key) {
-                findings.push(finding);
+            for path in &axis.paths {
+                findings.extend(overrides::put(tree, path, value.clone(), &axis.key).err());
             }
         }
     }

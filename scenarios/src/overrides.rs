@@ -44,8 +44,8 @@ pub(crate) fn set(
         findings.push(diagnose::set_matrix(key_site));
         return;
     }
-    if matrix.is_some_and(|matrix| matrix.hides(&path)) {
-        findings.push(diagnose::set_axis(key_site, &path));
+    if let Some(axis) = matrix.and_then(|matrix| matrix.axis_over(&path)) {
+        findings.push(diagnose::set_axis(key_site, &path, &axis));
         return;
     }
     if let Some(mut value) = read(value.trim(), value_site, findings) {
@@ -68,8 +68,8 @@ pub(crate) fn bugs(
     let mut list = Vec::new();
     for bug in bugs {
         let source = sources.add("--bug", bug);
-        if matrix.is_some_and(|matrix| matrix.hides(&path)) {
-            findings.push(diagnose::set_axis(Site::new(source, 0..bug.len()), &path));
+        if let Some(axis) = matrix.and_then(|matrix| matrix.axis_over(&path)) {
+            findings.push(diagnose::set_axis(Site::new(source, 0..bug.len()), &path, &axis));
         }
         list.push(Tree::string(bug, Site::new(source, 0..bug.len())));
     }

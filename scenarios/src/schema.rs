@@ -317,6 +317,7 @@ fn matrix() -> Value {
              several seeds, with the same arrivals, and reports them on one page; `--point 3` \
              selects one. Any setting except `seed` and `extends` can be an axis, written as a \
              quoted key (`\"network.loss\"`) or as nested tables. \
+             An axis of several keys, with commas between them, gives each the same value. \
              `--matrix network.loss=0,0.01` adds or replaces an axis."
         ),
         "type": "object",

@@ -34,6 +34,7 @@ mod large_state;
 mod leaks;
 #[cfg(unix)]
 mod maelstrom;
+mod matrix_keys;
 mod matrix_ranges;
 mod metrics;
 mod narration;

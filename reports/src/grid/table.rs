@@ -29,7 +29,7 @@ impl Grid<'_> {
             th scope="col" {}
             @if self.axes.is_empty() { th scope="col" { "Candidate" } }
             @for axis in self.axes {
-                th scope="col" { @for part in axis.key.split_inclusive('.') { (part) wbr; } }
+                th scope="col" { @for part in axis.key.split_inclusive(['.', ',']) { (part) wbr; } }
             }
             th scope="col" { "Runs" }
             @for key in &keys { th scope="col" class="number" { (self.quantity(key).label()) } }

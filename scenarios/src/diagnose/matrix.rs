@@ -22,10 +22,15 @@ pub(crate) fn duplicate_axis(site: Site, earlier: Site, path: &Path) -> Finding 
         .help("put all of its values in one list")
 }
 
-pub(crate) fn axes_overlap((site, path): (Site, &Path), (there, other): (Site, &Path)) -> Finding {
+pub(crate) fn axes_overlap((site, path): (Site, &str), (there, other): (Site, &str)) -> Finding {
     Finding::error(site, format!("axes `{path}` and `{other}` overlap"))
         .also(there, "also set here")
         .help("keep one of them; an axis can have whole tables as values")
+}
+
+pub(crate) fn bad_axis_key(site: Site) -> Finding {
+    super::set_bad_key(site)
+        .help("to give several keys the same value, write each in full: \"network.loss,network.duplicate\"")
 }
 
 pub(crate) fn axis_without_values(site: Site) -> Finding {
@@ -81,9 +86,9 @@ pub(crate) fn set_matrix(site: Site) -> Finding {
         .help("use --matrix key=a,b,c to add or replace an axis")
 }
 
-pub(crate) fn set_axis(site: Site, path: &Path) -> Finding {
+pub(crate) fn set_axis(site: Site, path: &Path, axis: &str) -> Finding {
     Finding::error(site, format!("cannot override `{path}` because it is a matrix axis"))
-        .help(format!("use --matrix {path}=... to restrict the axis to this value"))
+        .help(format!("use --matrix {axis}=... to restrict the axis to this value"))
 }
 
 /// The error for loading a single plan from a matrix scenario without `--point`.

@@ -207,6 +207,9 @@ impl<'a> Redactor<'a> {
     fn is_hidden(&self, path: &[String]) -> bool {
         match path {
             [first, rest @ ..] if first == "matrix" => self.is_hidden(rest),
+            _ if path.iter().any(|part| part == ",") => {
+                path.split(|part| part == ",").any(|key| self.is_hidden(key))
+            }
             [first, _, rest @ ..] if first == "node" && !rest.is_empty() => self.is_hidden(rest),
             [first, key, rest @ ..] if first == "expect" && key == "where" => self.is_hidden(rest),
             [protocol, rest @ ..] => {
@@ -260,12 +263,13 @@ fn is_declared(root: &Value, schema: &Value, path: &[String]) -> bool {
         })
 }
 
-/// The parts of a dotted key, without list indexes and quotes.
+/// The parts of a dotted key, without list indexes and quotes. A comma, which separates the keys of
+/// one matrix axis, is a part too.
 fn path_of(key: &str) -> Vec<String> {
     let name = |part: &str| {
         part.split('[').next().unwrap_or_default().trim_matches([' ', '"', '\'']).to_owned()
     };
-    key.split('.').map(name).collect()
+    key.replace(',', ".,.").split('.').map(name).collect()
 }
 
 fn is_hidden_in(root: &Value, schema: &Value, path: &[String]) -> bool {
