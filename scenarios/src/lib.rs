@@ -56,6 +56,7 @@ mod read;
 mod reference;
 mod report;
 mod resolve;
+mod round_trips;
 #[doc(hidden)]
 pub mod schedule;
 mod schema;

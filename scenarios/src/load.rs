@@ -25,6 +25,8 @@ use crate::properties::{Expander, Redactor};
 use crate::read::LoadContext;
 use crate::report::{Finding, Report, Severity};
 use crate::resolve;
+#[cfg(feature = "full")]
+use crate::round_trips::file::RoundTripFiles;
 use crate::sizes::Sizes;
 use crate::source::{Site, Source, Sources};
 use crate::swarm::Swarm;
@@ -268,6 +270,8 @@ struct MergedScenario {
     /// The messages of the warnings that are shown only if they hold at every point.
     conditional: Vec<String>,
     distributions: DistributionFiles,
+    #[cfg(feature = "full")]
+    round_trips: RoundTripFiles,
 }
 
 impl MergedScenario {
@@ -354,6 +358,8 @@ impl MergedScenario {
             fingerprint,
             conditional: Vec::new(),
             distributions: DistributionFiles::default(),
+            #[cfg(feature = "full")]
+            round_trips: RoundTripFiles::default(),
         })
     }
 
@@ -460,6 +466,23 @@ impl MergedScenario {
         Some((plan, entry))
     }
 
+    /// Replaces the names of files with their contents. Returns a fingerprint that covers them.
+    fn inline_files(
+        &mut self,
+        tree: &mut Tree,
+        catalog: &[Entry],
+        findings: &mut Vec<Finding>,
+    ) -> Digest {
+        let mut fingerprint = self.fingerprint;
+        let (texts, sources) = (&self.texts, &mut self.sources);
+        let mut expander = Expander { texts, sources, fingerprint: &mut fingerprint, findings };
+        expander.expand(tree, &Path::default(), catalog);
+        self.distributions.inline(tree, catalog, &mut expander);
+        #[cfg(feature = "full")]
+        self.round_trips.inline(tree, &mut expander);
+        fingerprint
+    }
+
     /// Resolves one matrix point, or the whole scenario if `number` is `None`. Returns no scenario
     /// if there are errors.
     fn resolve_point(
@@ -478,12 +501,7 @@ impl MergedScenario {
         if self.author == Author::User {
             findings.extend(aliases::resolve_names(&mut tree, &mut fixed_keys, catalog));
         }
-        let mut fingerprint = self.fingerprint;
-        let (texts, sources) = (&self.texts, &mut self.sources);
-        let mut expander =
-            Expander { texts, sources, fingerprint: &mut fingerprint, findings: &mut findings };
-        expander.expand(&mut tree, &Path::default(), catalog);
-        self.distributions.inline(&mut tree, catalog, &mut expander);
+        let mut fingerprint = self.inline_files(&mut tree, catalog, &mut findings);
         let mut ctx = LoadContext::new(&tree);
         let generated = Generated::read(&tree, &self.sources).map_err(|error| findings.push(error));
         let generated = generated.unwrap_or(Generated::Nothing);

@@ -129,7 +129,7 @@ fn collect(
     entries.compact_sort_by_key(|(_, value)| value.key.start);
     for (key, value) in entries {
         let Some(mut paths) = parse_key(key) else {
-            findings.push(diagnose::bad_axis_key(value.key.clone()));
+            findings.push(diagnose::set_bad_key(value.key.clone()));
             continue;
         };
         if paths.len() > 1 && (!at.0.is_empty() || value.table().is_some()) {

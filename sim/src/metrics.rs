@@ -4,6 +4,8 @@
 //! and use histograms instead, which take a few kilobytes and keep three significant digits.
 
 mod definitions;
+#[doc(hidden)]
+pub mod places;
 
 #[doc(hidden)]
 pub use self::definitions::MetricDefinition;
@@ -24,7 +26,7 @@ pub(crate) fn needs_sample(metric: &str) -> bool {
 }
 
 /// Whether a metric is a duration in nanoseconds. The name of such a metric ends with `_ns`, or
-/// with `_ns_max` for the maximum of a gauge.
+/// with `_ns_max` for the maximum of a gauge. The latencies of a place are durations too.
 ///
 /// ```
 /// use rehearsal_sim::metrics::is_span;
@@ -33,7 +35,7 @@ pub(crate) fn needs_sample(metric: &str) -> bool {
 /// assert!(!is_span("elections") && !is_span("log_length_max"));
 /// ```
 pub fn is_span(metric: &str) -> bool {
-    metric.strip_suffix("_max").unwrap_or(metric).ends_with("_ns")
+    metric.strip_suffix("_max").unwrap_or(metric).ends_with("_ns") || places::is_latency(metric)
 }
 
 /// The time units that can appear as an underscore-separated word in a metric's name.

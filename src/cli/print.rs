@@ -21,6 +21,8 @@ use super::console::escape_controls;
 const SHORT_LINES: usize = 20;
 /// The maximum number of lines that list faults, without and with `--verbose`.
 const FAULT_LINES: [usize; 2] = [3, 13];
+/// The maximum number of lines that list places without `--verbose`.
+const PLACE_LINES: usize = 5;
 /// The maximum number of detail lines in a checker's explanation without `--verbose`.
 const EXPLANATION_LINES: usize = 4;
 /// The maximum width of a line that combines several warnings.
@@ -97,6 +99,7 @@ pub(crate) fn summary(
 ) -> String {
     let head = &record.head;
     let mut top = headline_and_measures(record, wall_ns, overrides);
+    top += &elide(&place_lines(head), room.map_or(usize::MAX, |_| PLACE_LINES), "", "place");
     let stalled = head.legally_stuck.iter().map(|why| format!("stalled       {why}\n"));
     let stalled: String = stalled.collect();
     let faults = record.faults.iter().map(|band| {
@@ -247,6 +250,21 @@ fn work_lines(record: &Record, work: &Work) -> Vec<String> {
         lines.push(format!("{operations} (the workload's calls, not the job's input)"));
     }
     lines
+}
+
+/// Formats the operations and latency of the clients in each place.
+fn place_lines(head: &RunSummary) -> Vec<String> {
+    let places = head.client_places();
+    let width = places.iter().map(|(name, _)| name.chars().count()).max().unwrap_or(0);
+    let line = |(name, [calls, ok, p50, p99]): (&str, [u64; 4])| {
+        let latency = match ok {
+            0 => String::new(),
+            _ => format!("p50 {} · p99 {} · ", rounded(p50), rounded(p99)),
+        };
+        let (name, ok, calls) = (escape_controls(name), grouped(ok), grouped(calls));
+        format!("clients in    {name:<width$}  {latency}{ok} of {calls} ok\n")
+    };
+    places.into_iter().map(line).collect()
 }
 
 fn messages(head: &RunSummary) -> String {

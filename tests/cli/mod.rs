@@ -52,6 +52,7 @@ mod overwrites;
 mod pipes;
 mod plots;
 mod recomputed;
+mod regions;
 mod released;
 mod replay;
 mod report;

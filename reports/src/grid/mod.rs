@@ -7,6 +7,7 @@ mod answer;
 mod failures;
 mod layout;
 mod overload;
+mod places;
 mod plots;
 mod table;
 

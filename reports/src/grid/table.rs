@@ -1,7 +1,7 @@
 //! The table with one row for each point.
 
 use maud::{Markup, html};
-use rehearsal_sim::metrics::NO_DATA;
+use rehearsal_sim::metrics::{NO_DATA, places};
 
 use super::{Grid, GridPoint, OF_OUTPUT, THROUGHPUT};
 use crate::comparison::Spread;
@@ -23,14 +23,10 @@ impl Grid<'_> {
         if !self.axes.is_empty() || !self.has(self.throughput()) {
             keys.extend(self.metrics());
         }
-        keys.retain(|key| self.is_nonzero(key));
+        keys.retain(|key| self.is_nonzero(key) && places::place_of(key).is_none());
         let title = if self.axes.is_empty() { "Candidates" } else { "Points" };
         let head = html! {
-            th scope="col" {}
-            @if self.axes.is_empty() { th scope="col" { "Candidate" } }
-            @for axis in self.axes {
-                th scope="col" { @for part in axis.key.split_inclusive(['.', ',']) { (part) wbr; } }
-            }
+            (self.identity_headings())
             th scope="col" { "Runs" }
             @for key in &keys { th scope="col" class="number" { (self.quantity(key).label()) } }
         };
@@ -52,10 +48,21 @@ impl Grid<'_> {
                     (self.throughput_note()) (self.overload_note())
                 }
             }
+            (self.place_table())
         }
     }
 
-    fn identity(&self, point: &GridPoint<'_>) -> Markup {
+    pub(super) fn identity_headings(&self) -> Markup {
+        html! {
+            th scope="col" {}
+            @if self.axes.is_empty() { th scope="col" { "Candidate" } }
+            @for axis in self.axes {
+                th scope="col" { @for part in axis.key.split_inclusive(['.', ',']) { (part) wbr; } }
+            }
+        }
+    }
+
+    pub(super) fn identity(&self, point: &GridPoint<'_>) -> Markup {
         html! {
             th scope="row" {
                 @if let Some(link) = point.link { a href=(link) { (point.label) } }
@@ -70,7 +77,7 @@ impl Grid<'_> {
         }
     }
 
-    fn cell(&self, point: &GridPoint<'_>, key: &str) -> Markup {
+    pub(super) fn cell(&self, point: &GridPoint<'_>, key: &str) -> Markup {
         let Some(&Spread { p5, median, p95 }) = point.spreads.get(key) else {
             return html! { (NO_DATA) };
         };

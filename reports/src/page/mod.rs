@@ -56,6 +56,7 @@ pub fn report_with(record: &Record, reproduce: &Reproduce, replay: &Replay) -> S
             @if is_replay_first { (replay::section(record, replay)) }
             (violation::draw(record, reproduce))
             (head::key_figures(record))
+            (tables::places(record))
             (plot::sections(record, Position::BeforeReplay))
             @if !is_replay_first { (replay::section(record, replay)) }
             (plot::sections(record, Position::AfterReplay))

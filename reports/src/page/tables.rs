@@ -1,13 +1,42 @@
-//! The tables: metrics, messages and nodes.
+//! The tables: client locations, metrics, messages and nodes.
 
 use maud::{Markup, html};
 use rehearsal_sim::metrics::NO_DATA;
 use rehearsal_sim::record::{DropCounts, Record};
 
-use crate::format::{count, metric, plural, share, tooltip};
+use crate::format::{count, metric, plural, share, span, tooltip};
 
 /// Maximum number of node names listed per role.
 const MAX_NAMES: usize = 24;
+
+/// Renders the operations and latency of the clients in each place.
+pub(crate) fn places(record: &Record) -> Markup {
+    let places = record.head.client_places();
+    html! {
+        @if !places.is_empty() {
+            section id="places" {
+                h2 { "Latency by client location" }
+                table {
+                    thead { tr {
+                        th scope="col" { "place" }
+                        @for name in ["called", "ok", "p50", "p99"] { th scope="col" class="number" { (name) } }
+                    } }
+                    tbody {
+                        @for (place, [calls, ok, p50, p99]) in places {
+                            tr {
+                                td { (place) }
+                                @for n in [calls, ok] { td class="number" { (count(n)) } }
+                                @for ns in [p50, p99] {
+                                    td class="number" { @if ok == 0 { (NO_DATA) } @else { (span(ns)) } }
+                                }
+                            }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
 
 /// Renders the metrics of the simulator and the protocol. Those that are zero or have no data go in
 /// collapsed lists.

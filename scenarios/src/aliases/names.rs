@@ -143,7 +143,7 @@ impl Resolver<'_> {
         }
         match at.keys()[..] {
             [] | ["node", _] => is_key(self.entry.name).then(|| self.entry.name.to_owned()),
-            ["cluster"] => released(self.vocabulary.roles, key),
+            ["cluster"] | ["topology", "spread"] => released(self.vocabulary.roles, key),
             ["expect"] => self.property(key),
             ["node"] | ["step", "state"] => self.node(key),
             ["processor", "cost"] | ["node", _, "processor", "cost"] => {

@@ -4,8 +4,12 @@ use rehearsal_sim::plan::Connections;
 use rehearsal_sim::time::Span;
 
 use crate::report::Finding;
+use crate::round_trips::{self, RoundTrips};
 use crate::source::Site;
 use crate::suggest;
+
+pub(crate) const SPREAD_HELP: &str =
+    "`topology.spread` assigns a role of any size to a list of places";
 
 pub(crate) fn queue_without_bandwidth(site: Site, key: &str) -> Finding {
     Finding::error(
@@ -57,6 +61,7 @@ pub(crate) fn node_in_two_places(site: Site, node: &str, here: &str, there: &str
 pub(crate) fn node_without_place(site: Site, node: &str) -> Finding {
     Finding::error(site, format!("`{node}` is unreachable because it is not assigned to a place"))
         .help(format!("add \"{node}\", or its role, to one of the places"))
+        .help(SPREAD_HELP)
 }
 
 pub(crate) fn empty_place(site: Site, name: &str) -> Finding {
@@ -92,7 +97,43 @@ pub(crate) fn duplicate_place_link(site: Site) -> Finding {
 pub(crate) fn no_route(site: Site, from: &str, to: &str) -> Finding {
     Finding::warning(site, format!("no route from `{from}` to `{to}`"))
         .label("messages without a route are dropped")
+        .help_if(bundled_table_help(&[from, to]))
         .help("add a [[topology.link]] to connect them")
+}
+
+fn bundled_table_help(places: &[&str]) -> Option<String> {
+    let table = round_trips::bundled_with(places)?;
+    Some(format!("for published round-trip times, set topology.round_trips = \"{table}\""))
+}
+
+pub(crate) fn spread_without_places(site: Site) -> Finding {
+    Finding::error(site, "the list of places is empty").help("name at least one place")
+}
+
+pub(crate) fn invalid_round_trips(site: Site) -> Finding {
+    let tables = suggest::list(round_trips::BUNDLED.map(|(name, _)| name));
+    Finding::error(site, "this is not a table of round-trip times")
+        .help(format!("the bundled tables are {tables}"))
+        .help_if(cfg!(feature = "full").then(|| "or name a CSV file, like \"rtt.csv\"".to_owned()))
+        .help("or write the times, like { paris.tokyo = \"230ms\" }")
+}
+
+pub(crate) fn invalid_round_trip(site: Site, text: &str) -> Finding {
+    Finding::error(site, format!("`{text}` is not a round-trip time"))
+        .help("write a duration of at most an hour, like 70ms")
+}
+
+pub(crate) fn unknown_region(site: Site, name: &str, table: &RoundTrips) -> Finding {
+    let near = || Some(format!("did you mean `{}`?", suggest::nearest(name, table.regions())?));
+    Finding::error(site, format!("`round_trips` has no place `{name}`"))
+        .help_if(bundled_table_help(&[name]).or_else(near))
+        .help(format!("it has {}", suggest::list_up_to(table.regions(), 20)))
+        .help("connect any other place with a [[topology.link]]")
+}
+
+pub(crate) fn missing_round_trip(site: Site, from: &str, to: &str) -> Finding {
+    Finding::error(site, format!("no round-trip time between `{from}` and `{to}`"))
+        .help("add a time above zero, or a [[topology.link]] between them")
 }
 
 // Diagnostics for network faults.

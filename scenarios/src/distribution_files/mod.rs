@@ -105,7 +105,7 @@ fn load(table: &Tree, to: &mut Expander<'_>) -> (Value, Vec<Finding>) {
 }
 
 /// Converts a value to a tree whose parts are all located at `site`.
-fn located(value: &Value, site: &Site) -> Tree {
+pub(crate) fn located(value: &Value, site: &Site) -> Tree {
     let data = match value {
         Value::Array(items) => Data::List(items.iter().map(|item| located(item, site)).collect()),
         Value::Object(table) => {

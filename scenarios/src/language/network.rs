@@ -8,6 +8,7 @@ use rehearsal_sim::random::Probability;
 use rehearsal_sim::time::Span;
 use schemars::JsonSchema;
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 
 use crate::data_units::{Bandwidth, Size};
 use crate::values::Names;
@@ -148,10 +149,21 @@ pub(crate) struct LinkTable {
 #[serde(deny_unknown_fields)]
 pub(crate) struct TopologyTable {
     /// Places, such as racks, zones or switches, each with its nodes or roles. Every node must be
-    /// in exactly one place.
+    /// in exactly one place, here or through `spread`.
     #[schemars(extend("examples" = [{ "rack1": ["n1", "n2"], "rack2": ["n3", "clients"], "core": [] }]))]
     #[schemars(extend("maxProperties" = MAX_PLACES))]
-    pub(crate) places: BTreeMap<String, Names>,
+    pub(crate) places: Option<BTreeMap<String, Names>>,
+    /// Roles, each with the places that its nodes are assigned to in turn, whatever their number.
+    /// These places need no entry in `places`.
+    #[schemars(extend("examples" = [{ "servers": ["us-east-1", "eu-west-1"], "clients": "us-east-1" }]))]
+    pub(crate) spread: Option<BTreeMap<String, Names>>,
+    /// Round-trip times that link every pair of places: the cloud regions of `"aws-2020"` or
+    /// `"azure-2026"`, the name of a CSV matrix, or a table such as `{ paris.tokyo = "230ms" }`.
+    /// These links have the loss, corruption and bandwidth of `[network]`. Messages take the direct
+    /// link unless it is cut.
+    #[schemars(with = "Option<String>", extend("type" = ["string", "object"], "examples" = ["aws-2020"]))]
+    #[allow(dead_code)] // The value is read from the tree, which has its source locations.
+    pub(crate) round_trips: Option<IgnoredAny>,
     /// Named groups of places, such as zones or regions, for use as fault targets.
     #[schemars(extend("examples" = [{ "zone1": ["rack1", "rack2"] }]))]
     pub(crate) groups: Option<BTreeMap<String, Names>>,
@@ -168,7 +180,8 @@ pub(crate) struct PlaceLinkTable {
     /// Two places. Creates an independent link in each direction, with the same settings.
     #[schemars(extend("minItems" = 2, "maxItems" = 2))]
     pub(crate) between: Option<Vec<String>>,
-    /// One-way latency, sampled for each copy of a message.
+    /// One-way latency, sampled for each copy of a message. If `round_trips` has these places, the
+    /// default is half of their time.
     #[schemars(extend("default" = "1ms"))]
     pub(crate) latency: Option<Distribution>,
     /// Probability that a message is lost on this link.

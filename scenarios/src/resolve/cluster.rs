@@ -204,7 +204,7 @@ impl Cluster {
     }
 
     /// Returns the nodes selected by a node name, a group name or a role such as `servers`.
-    fn named(&self, name: &str) -> Option<Vec<NodeId>> {
+    pub(super) fn named(&self, name: &str) -> Option<Vec<NodeId>> {
         if let Some((_, nodes)) = self.groups.iter().find(|(group, _)| group == name) {
             return Some(nodes.clone());
         }
@@ -222,9 +222,7 @@ impl Cluster {
             }
             return Some(nodes);
         }
-        if let Some(members) = topology::nodes_at(ctx.tree, name) {
-            let mut nodes: Vec<NodeId> =
-                members.iter().filter_map(|name| self.named(name)).flatten().collect();
+        if let Some(mut nodes) = topology::nodes_at(ctx.tree, self, name) {
             nodes.sort_unstable();
             nodes.dedup();
             if nodes.is_empty() {
@@ -238,7 +236,9 @@ impl Cluster {
                 let names = crate::suggest::list(DYNAMIC_TARGETS.map(|(name, _)| name));
                 format!("a fault can also target {names}")
             });
-        ctx.report(diagnose::unknown_node(ctx.site(at), name, self).help_if(dynamic));
+        let spread =
+            Path::of("topology").is_prefix_of(at).then(|| diagnose::SPREAD_HELP.to_owned());
+        ctx.report(diagnose::unknown_node(ctx.site(at), name, self).help_if(dynamic.or(spread)));
         None
     }
 

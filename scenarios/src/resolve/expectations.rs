@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use rehearsal_core::quantity;
 use rehearsal_core::sort::CompactSort;
 use rehearsal_sim::catalog::{ENGINE_METRICS, Entry};
+use rehearsal_sim::metrics::places;
 use rehearsal_sim::plan::{Expect, Expectation, PlannedNode};
 use rehearsal_sim::time::Span;
 use serde_json::Value;
@@ -282,7 +283,14 @@ fn metric(
         let own = format!("_{}", node.name);
         name.split_once(&own).is_some_and(|(of, rest)| known.contains(&&*format!("{of}{rest}")))
     };
-    let is_known = known.contains(&name.as_str()) || nodes.iter().any(is_of_node);
+    let topology = ctx.tree.get("topology");
+    let place = places::place_of(name).zip(topology.map(super::place_names));
+    if let Some((place, all)) = &place {
+        let all = Vec::from_iter(all.keys().map(|name| (*name).to_owned()));
+        super::topology::place(ctx, place, &at, &all)?;
+    }
+    let is_known =
+        known.contains(&name.as_str()) || nodes.iter().any(is_of_node) || place.is_some();
     let definitions = entry.filter(|_| !is_known).map(|entry| entry.metric_definitions());
     let aliased = definitions.as_ref().and_then(|all| all.with_alias(name));
     // Without declarations, the name may be that of one of the protocol's own counters.

@@ -10,6 +10,7 @@ mod network;
 mod node_params;
 mod nodes;
 mod pattern;
+mod regions;
 mod requests;
 mod requirements;
 mod supervisor;
@@ -25,7 +26,7 @@ use std::collections::BTreeSet;
 use rehearsal_sim::bug::BugInfo;
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::distribution::Distribution;
-use rehearsal_sim::plan::{ErasedConfig, Plan, Settings};
+use rehearsal_sim::plan::{ErasedConfig, Network, Place, Plan, PlannedNode, Settings};
 use rehearsal_sim::simulation::PlanCache;
 use rehearsal_sim::time::{SimTime, Span};
 
@@ -37,6 +38,7 @@ use crate::values::Names;
 
 pub(crate) use cluster::{Cluster, dynamic_target_name, with_paths};
 pub(crate) use requirements::warn_if_unmet;
+pub(crate) use topology::place_names;
 
 const MAX_DURATION: Span = Span::secs(10 * 365 * 24 * 3600);
 
@@ -80,8 +82,7 @@ pub(crate) fn plan<'c>(
     let nodes = cluster.as_ref().map_or(&[][..], |cluster| &cluster.nodes);
     let expectations =
         expectations::expectations(ctx, expectations::ExpectEnv { entry, nodes }, duration);
-    let latency = network.as_ref().map(|network| &network.latency);
-    let round_trip = latency.map(|latency| Span(latency.median().0.saturating_mul(2)));
+    let round_trip = network.as_ref().map(|network| round_trip(network, &settings, nodes));
     let config = entry
         .and_then(|entry| config(ctx, catalog, entry, round_trip, cluster.as_mut(), is_generated));
     unused_tables(ctx, catalog, entry);
@@ -118,6 +119,13 @@ pub(crate) fn plan<'c>(
     *plan.settings_mut() = settings;
     plan.fault_check_mut().optional = optional;
     Some((plan, entry))
+}
+
+/// The round-trip time between servers, against which a protocol checks its timeouts.
+fn round_trip(network: &Network, settings: &Settings, nodes: &[PlannedNode]) -> Span {
+    let has_server = |place: &Place| place.nodes.iter().any(|node| nodes[node.index()].role == 0);
+    let local = Span(network.latency.median().0.saturating_mul(2));
+    local.max(crate::round_trips::longest(network, settings, &has_server))
 }
 
 /// Returns the path of each entry in an array of tables, such as `[[fault]]`. Reports an error if

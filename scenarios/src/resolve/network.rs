@@ -35,7 +35,7 @@ pub(super) fn network(
     settings.drop_in_flight = table.drop_in_flight.unwrap_or(false);
     settings.connections = connections(ctx, entry, &path, &table);
     let wire = link_capacity(ctx, &path, (table.bandwidth, table.queue, table.sharing));
-    Some(Network {
+    let mut network = Network {
         latency: checked_distribution(ctx, &path.key("latency"), table.latency)
             .unwrap_or(Distribution::Constant(Span::millis(1))),
         loss: table.loss.unwrap_or(Probability::NEVER),
@@ -45,9 +45,13 @@ pub(super) fn network(
         burst: table.burst.map(Into::into),
         wire: wire?,
         links: links?,
-        topology: topology?,
+        topology: None,
         refuse: table.refuse.unwrap_or(false),
-    })
+    };
+    if let Some(written) = topology? {
+        network.topology = Some(written.connect(ctx, &network, settings)?);
+    }
+    Some(network)
 }
 
 fn connections(

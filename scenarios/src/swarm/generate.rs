@@ -42,7 +42,7 @@ pub(super) fn scenario_json(
     scenario.insert("seed".to_owned(), json!(seed));
     scenario.insert("heal".to_owned(), duration_value(swarm.heal));
     let servers = choose_size(swarm, seed, &mut scenario);
-    let round_trip = choose_latency(swarm, seed, profile, &mut scenario);
+    let round_trip = choose_latency(swarm, seed, profile, &mut scenario).max(swarm.wan_round_trip);
     if swarm.limits {
         randomize_limits(swarm, seed, round_trip, servers, &mut scenario);
     }

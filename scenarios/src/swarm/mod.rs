@@ -31,6 +31,7 @@ use crate::load::{Loaded, load_derived};
 use crate::read::LoadContext;
 use crate::report::Report;
 use crate::resolve::with_paths;
+use crate::round_trips::longest;
 use crate::sizes::Sizes;
 use crate::tree::Path;
 use crate::values::Names;
@@ -51,6 +52,8 @@ pub struct Swarm {
     fixed_keys: Vec<Path>,
     /// The scenario's median round-trip time, which applies if the latency is not randomized.
     round_trip: Span,
+    /// The longest round trip between regions, or zero.
+    wan_round_trip: Span,
     /// The name of the generated scenarios.
     scenario: String,
     catalog: Vec<Entry>,
@@ -211,6 +214,7 @@ impl Swarm {
             base,
             fixed_keys: fixed_keys.to_vec(),
             round_trip: Span(plan.network.latency.median().0.saturating_mul(2)).min(MAX_ROUND_TRIP),
+            wan_round_trip: longest(&plan.network, plan.settings(), &|_| true).min(MAX_ROUND_TRIP),
             scenario: plan.scenario.clone(),
             catalog: catalog.to_vec(),
             entry: entry.with_kinds_of(plan),

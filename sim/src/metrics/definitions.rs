@@ -134,7 +134,10 @@ impl MetricDefinitions {
         let mut definition = MetricDefinition::from_name(name);
         let mut lines = self.lines().filter(|(of, _)| *of == name).peekable();
         if lines.peek().is_none() {
-            return self.of_node(name).unwrap_or(definition);
+            return self
+                .of_node(name)
+                .or_else(|| super::places::definition(name))
+                .unwrap_or(definition);
         }
         lines.for_each(|(_, line)| definition.apply(line));
         definition

@@ -45,6 +45,10 @@ pub struct Settings {
     /// Whether syncs take no time in such a run. Not a stable API.
     #[doc(hidden)]
     pub has_instant_disks: bool,
+    /// Whether the topology's links are round trips that were measured end to end. A message then
+    /// takes the direct link even if a detour is faster. Not a stable API.
+    #[doc(hidden)]
+    pub has_round_trips: bool,
 }
 
 /// One operation at a fixed time.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Measured, Record, RunSummary, Work, WorkUnit};
-use crate::metrics::{MetricDefinitions, NO_DATA};
+use crate::metrics::{MetricDefinitions, NO_DATA, places};
 use crate::time::Span;
 
 impl Work {
@@ -39,9 +39,25 @@ impl RunSummary {
             ["failover_ns", "latency_p50_ns", "latency_p99_ns"].into_iter().filter(is_zero),
         );
         names.extend((self.operations.called == 0).then_some("unavailable_ns").filter(is_zero));
+        let all = self.metrics.keys().map(AsRef::as_ref);
+        names.extend(all.filter(|name: &&str| places::lacks_data(name, &self.metrics)));
         names.sort_unstable();
         names.dedup();
         names
+    }
+
+    /// The places whose clients called operations, if there are several. Each has the values of
+    /// [`places::ALL`].
+    pub fn client_places(&self) -> Vec<(&str, [u64; 4])> {
+        let values = |place| {
+            let get = |prefix: &str| self.metrics.get(&*[prefix, place].concat());
+            (place, places::ALL.map(|prefix| get(prefix).map_or(0, |value| value.unsigned_abs())))
+        };
+        let called = self.counters().filter(|(_, calls)| *calls > 0);
+        let all = Vec::from_iter(
+            called.filter_map(|(name, _)| name.strip_prefix(places::CALLS)).map(values),
+        );
+        if all.len() > 1 { all } else { Vec::new() }
     }
 
     /// The measures of the run's [work](RunSummary::work) that have data, by name. The latency of

@@ -249,6 +249,9 @@ impl<'a> dyn Engine<'a> + '_ {
             let reason = format!("no such metric; there are {}", names.join(", "));
             return Finding::undecided(&reason, self.events());
         };
+        if crate::metrics::places::lacks_data(name, &run.metrics) {
+            return Finding::unexamined("no operation succeeded in this place", "operations");
+        }
         let holds = min.is_none_or(|min| value >= min) && max.is_none_or(|max| value <= max);
         let trivial = || self.why_trivial(name, value, max, run).filter(|_| holds);
         let understated = || self.why_understated(name, run).filter(|_| holds && max.is_some());

@@ -62,6 +62,7 @@ impl<'a> dyn Engine<'a> + '_ {
         let mut metrics: Metrics = declared.map(|name| (Cow::Borrowed(*name), 0)).collect();
         self.add_reported(&mut metrics);
         metrics.extend(built_in);
+        self.add_place_metrics(&mut metrics);
         if !self.checker().bugs().any() {
             metrics.remove("bug_evaluations");
         }

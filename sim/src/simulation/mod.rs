@@ -68,6 +68,7 @@ mod node_metrics;
 mod node_overrides;
 mod operation_log;
 mod partial_outage;
+mod place_metrics;
 mod processor;
 mod progress;
 mod queue;
@@ -223,6 +224,7 @@ impl CompiledPlan {
         let cached = cached.filter(|CompiledPlan { of: old, .. }| {
             (old.duration, old.nodes.len(), &old.network, &old.disk, &old.workload)
                 == (of.duration, of.nodes.len(), &of.network, &of.disk, &of.workload)
+                && old.settings.has_round_trips == of.settings.has_round_trips
         });
         let end = SimTime::ZERO + of.duration;
         let workload = of.workload.as_ref();
@@ -233,7 +235,7 @@ impl CompiledPlan {
         let (network, sync, workload) = match cached {
             Some(old) => (Arc::clone(&old.network), old.sync.clone(), old.workload.clone()),
             None => (
-                Arc::new(CompiledNetwork::compile(&of.network, of.nodes.len())),
+                Arc::new(CompiledNetwork::compile(&of.network, of.nodes.len(), &of.settings)),
                 of.disk.sync_latency.compile(),
                 workload.map(|workload| Arc::new(CompiledWorkload::compile(workload, end))),
             ),

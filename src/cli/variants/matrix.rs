@@ -11,6 +11,7 @@ use rehearsal_experiments::table::table;
 use rehearsal_reports::comparison::{Axis, Comparison, Theory, Variant};
 use rehearsal_scenarios::validation::Formula;
 use rehearsal_scenarios::{Loaded, Point, Variants};
+use rehearsal_sim::metrics::places;
 use rehearsal_sim::record::RunSummary;
 use serde::Serialize;
 use serde_json::Value;
@@ -33,6 +34,8 @@ const ESSENTIAL_MEASURES: [&str; 5] =
     ["active_ok_per_s", "p99_ns", "output_per_s", "latency_p99_ns", "recovery_ns"];
 /// The maximum number of failing or inconclusive runs that `--verbose` describes.
 const MAX_FAILURES: usize = 5;
+/// The maximum number of places that get a column without `--verbose`.
+const MAX_PLACES: usize = 5;
 /// The width at which a setting's value is truncated in the table.
 const MAX_SETTING_WIDTH: usize = 28;
 
@@ -283,6 +286,8 @@ fn tables(comparison: &Comparison, room: Option<usize>) -> String {
             .retain(|key| *key == throughput || medians(key).iter().any(|one| *one != Some(0.0)));
         separate.retain(|key| medians(key).windows(2).any(|pair| pair[0] != pair[1]));
     }
+    let by_place = place_columns(variants, room.is_none());
+    separate.splice(..0, by_place.iter().map(String::as_str));
     if !separate.is_empty() && room.is_some_and(|room| 2 * variants.len() + 3 > room) {
         measures.retain(|key| ESSENTIAL_MEASURES.contains(key));
         measures.append(&mut separate);
@@ -303,6 +308,18 @@ fn tables(comparison: &Comparison, room: Option<usize>) -> String {
     rows.extend(variants.iter().map(|variant| vec![variant.label.clone()]));
     add_columns(&mut rows, &separate);
     text + "\n" + &table(&vec![false; rows[0].len()], &rows)
+}
+
+/// The metrics of latency by the place of the client.
+fn place_columns(variants: &[Variant], verbose: bool) -> Vec<String> {
+    let heads = variants.iter().flat_map(|variant| &variant.heads);
+    let names: BTreeSet<&str> =
+        heads.flat_map(RunSummary::client_places).map(|(name, _)| name).collect();
+    let columns = |prefix: &'static str| names.iter().map(move |name| [prefix, name].concat());
+    match verbose {
+        true => columns(places::P50).chain(columns(places::P99)).collect(),
+        false => columns(places::P50).take(MAX_PLACES).collect(),
+    }
 }
 
 fn heading(comparison: &Comparison) -> Vec<String> {

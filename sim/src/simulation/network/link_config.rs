@@ -115,7 +115,11 @@ impl LinkQueueConfig {
 }
 
 impl CompiledNetwork {
-    pub(crate) fn compile(plan: &Plan, nodes: usize) -> CompiledNetwork {
+    pub(crate) fn compile(
+        plan: &Plan,
+        nodes: usize,
+        settings: &crate::plan::Settings,
+    ) -> CompiledNetwork {
         let base = LinkConfig {
             latency: Arc::new(plan.latency.compile()),
             loss: plan.loss,
@@ -146,7 +150,9 @@ impl CompiledNetwork {
             }
         }
         let topology = plan.topology.as_ref();
-        let topology = topology.map(|topology| CompiledTopology::compile(topology, nodes, &base));
+        let topology = topology.map(|topology| {
+            CompiledTopology::compile(topology, nodes, &base, settings.has_round_trips)
+        });
         let (refuse, is_constant) =
             (plan.refuse, matches!(plan.latency, Distribution::Constant(_)));
         let any = |has: fn(&LinkConfig) -> bool| has(&base) || by_class.iter().any(has);

@@ -18,6 +18,8 @@ pub(super) struct CompiledTopology {
     place_of: Vec<usize>,
     places: usize,
     pub(super) edges: Vec<Edge>,
+    /// Whether a direct link is preferred to a faster detour.
+    is_direct: bool,
     /// The routes while no link is cut.
     pub(super) routes: Routes,
 }
@@ -38,6 +40,7 @@ impl CompiledTopology {
         topology: &Topology,
         nodes: usize,
         base: &LinkConfig,
+        is_direct: bool,
     ) -> CompiledTopology {
         let mut place_of = vec![0; nodes];
         for (number, place) in topology.places.iter().enumerate() {
@@ -51,8 +54,8 @@ impl CompiledTopology {
         };
         let edges: Vec<Edge> = topology.links.iter().map(edge).collect();
         let places = topology.places.len();
-        let routes = Routes::find(places, &edges, &BTreeSet::new());
-        CompiledTopology { place_of, places, edges, routes }
+        let routes = Routes::find(places, &edges, &BTreeSet::new(), is_direct);
+        CompiledTopology { place_of, places, edges, is_direct, routes }
     }
 
     pub(super) fn place_of(&self, node: NodeId) -> usize {
@@ -61,7 +64,7 @@ impl CompiledTopology {
 
     /// The routes over the links that are not cut.
     pub(super) fn routes_without(&self, cut: &BTreeSet<usize>) -> Routes {
-        Routes::find(self.places, &self.edges, cut)
+        Routes::find(self.places, &self.edges, cut, self.is_direct)
     }
 }
 
@@ -74,7 +77,7 @@ pub(super) struct Routes {
 }
 
 impl Routes {
-    fn find(places: usize, edges: &[Edge], cut: &BTreeSet<usize>) -> Routes {
+    fn find(places: usize, edges: &[Edge], cut: &BTreeSet<usize>, is_direct: bool) -> Routes {
         let uncut = || edges.iter().enumerate().filter(|(number, _)| !cut.contains(number));
         let mut graph = DiGraph::<(), u128, usize>::default();
         (0..places).for_each(|_| {
@@ -97,6 +100,9 @@ impl Routes {
                     next[edge.from * places + to] = Some(number);
                 }
             }
+        }
+        for (number, edge) in uncut().filter(|_| is_direct) {
+            next[edge.from * places + edge.to] = Some(number);
         }
         Routes { places, next }
     }

@@ -1,0 +1,47 @@
+//! Connects the places of a topology with the times of `topology.round_trips`.
+
+use std::collections::BTreeSet;
+
+use rehearsal_sim::distribution::Distribution;
+use rehearsal_sim::plan::{Network, PlaceLink};
+
+use super::place_names;
+use crate::diagnose;
+use crate::read::LoadContext;
+use crate::round_trips::{KEY, RoundTrips};
+use crate::tree::Path;
+
+/// Adds a link for each pair of places that has no `[[topology.link]]`. It has the settings of
+/// `network`, except for the latency.
+pub(super) fn connect(
+    ctx: &mut LoadContext<'_>,
+    table: &RoundTrips,
+    network: &Network,
+    links: &mut Vec<PlaceLink>,
+) -> Option<()> {
+    let written = BTreeSet::from_iter(links.iter().map(|link| (link.from, link.to)));
+    let mut regions = Vec::new();
+    for (index, (name, site)) in place_names(ctx.tree.get("topology")?).into_iter().enumerate() {
+        if table.has(name) {
+            regions.push((index, name));
+        } else if !written.iter().any(|(from, to)| *from == index || *to == index) {
+            ctx.report(diagnose::unknown_region(site.clone(), name, table));
+            return None;
+        }
+    }
+    let Network { loss, corrupt, burst, wire, .. } = *network;
+    for &(from, here) in &regions {
+        for &(to, there) in &regions {
+            if from == to || written.contains(&(from, to)) {
+                continue;
+            }
+            let Some(latency) = table.one_way(here, there).map(Distribution::Constant) else {
+                let site = ctx.site(&Path::of("topology").key(KEY));
+                ctx.report(diagnose::missing_round_trip(site, here, there));
+                return None;
+            };
+            links.push(PlaceLink { from, to, latency, loss, corrupt, burst, wire });
+        }
+    }
+    Some(())
+}
