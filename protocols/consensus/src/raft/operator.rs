@@ -52,7 +52,7 @@ impl Operator {
         match *input {
             Input::Timer(Timer::Plan) => self.on_timer(fx),
             Input::Message { from, body: Message::AdminDone { step } } => {
-                self.on_done(from, step, fx)
+                self.on_done(from, step, fx);
             }
             Input::Message { from, body: Message::AdminRedirect { step, leader } } => {
                 self.on_redirect(from, step, leader, fx);

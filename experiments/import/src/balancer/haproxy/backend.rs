@@ -56,7 +56,7 @@ impl<'a> Backend<'a> {
             }
             ["retries", ..] => pool.set("retries", site.number("retries", line.word(1))?),
             ["no", "option", "redispatch"] | ["option", "redispatch", "0"] => {
-                pool.set("redispatch", false)
+                pool.set("redispatch", false);
             }
             ["option", "redispatch", ref interval @ ..] | ["redispatch", ref interval @ ..] => {
                 pool.set("redispatch", true);
@@ -145,7 +145,7 @@ impl<'a> Backend<'a> {
             match *word {
                 "map-based" | "consistent" => {}
                 "sdbm" | "djb2" | "wt6" | "crc32" => {
-                    self.pool.set("hash_function", format!("{word:?}"))
+                    self.pool.set("hash_function", format!("{word:?}"));
                 }
                 "avalanche" => self.pool.set("hash_avalanche", true),
                 _ => self.pool.notes.add(&line.site, "an unknown word of `hash-type` is ignored"),

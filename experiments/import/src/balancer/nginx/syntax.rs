@@ -84,10 +84,10 @@ impl Parser<'_> {
                     return Err(site.error("missing `;`", CHECK_SYNTAX));
                 }
                 ([name, ..], Some('{'), _) if name.ends_with("_by_lua_block") => {
-                    lexer.skip_lua()?
+                    lexer.skip_lua()?;
                 }
                 (_, Some('{'), _) => {
-                    directive.children = self.block(lexer, Some(site), depth + 1)?
+                    directive.children = self.block(lexer, Some(site), depth + 1)?;
                 }
                 _ => {}
             }

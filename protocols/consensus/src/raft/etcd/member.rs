@@ -101,7 +101,7 @@ impl Member {
     fn on_message(&mut self, from: NodeId, body: Message, fx: &mut Fx<'_>) {
         match body {
             Message::Hello if !self.is_member() || self.shutdown.is_some() => {
-                fx.send(from, Message::GoAway)
+                fx.send(from, Message::GoAway);
             }
             Message::Hello => {
                 self.clients.insert(from);
@@ -183,7 +183,7 @@ impl Member {
             match event {
                 Event::Appended { .. } => self.has_appended = true,
                 Event::Applied { command, .. } => {
-                    self.writes.answer(command, self.server.replica(), fx)
+                    self.writes.answer(command, self.server.replica(), fx);
                 }
                 _ => {}
             }
