@@ -64,6 +64,7 @@ fn haproxy_directives_are_translated_or_listed() {
         ("option httpchk\ndefault-server check port 9", "http_checks = false|another port"),
         ("option httpchk\ntimeout check 7s\ndefault-server check", "timeout = \"7s\", fall"),
         ("timeout check 7s\ndefault-server check", "timeout = \"2s\", fall"),
+        ("timeout sever 1s", "lb:3: an unknown directive"),
         ("stick on src\nretrys 2", "lb:3: `stick` is not modelled|lb:4: an unknown directive"),
     ] {
         let config = format!("listen x\nmode http\n{lines}\nserver a h:1");
@@ -90,6 +91,11 @@ fn nginx_directives_are_translated_or_listed() {
             "listen",
             "log_by_lua_block { x = '}' -- it's }\n } limit_req a; listen",
             "16: `limit_req`",
+        ),
+        (
+            "location /",
+            "location = / { proxy_pass http://app; } location ^~ /",
+            "\ntimeout = \"2s\"",
         ),
         ("events", "worker_processes auto; events", "each worker"),
     ] {
@@ -147,6 +153,8 @@ fn errors_name_the_cause_and_quote_no_value() {
         ("upstream a { server me:SECRET@h; }", "no credentials"),
         ("upstream a { server h SECRET; }", "unknown parameter"),
         ("upstream a { server h\nserver SECRET; }", "lb:1: missing `;`"),
+        ("upstream a { server h; } proxy_read_timout 1;", "misspelt"),
+        ("upstream a { server h; } add_header a SECRET proxy_read_timeout 1;", "missing `;`"),
         ("upstream a { server h;", "unclosed block"),
         (&"http {".repeat(1000), "nested more than"),
     ] {

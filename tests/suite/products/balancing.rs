@@ -170,6 +170,8 @@ fn a_non_idempotent_request_is_executed_once_unless_the_balancer_repeats_it() {
     };
     assert_eq!(counts(&[]), (1, 0));
     assert_eq!(counts(&["load-balancing.retry_non_idempotent=true"]), (2, 1));
+    let repeated = traced(text, &["load-balancing.retry_non_idempotent=true"]).head;
+    assert_eq!(repeated.metrics["retries"], 1, "there is no third backend to try");
     // Two attempts, each with two copies, each on two backends.
     assert_eq!(counts(&["load-balancing.non_idempotent=0"]), (8, 0));
 }

@@ -222,6 +222,7 @@ impl Protocol for LoadBalancing {
         ("timeouts", "balancer timeouts"),
         ("client_timeouts", "client timeouts"),
         ("backend_requests_max", "most requests at a backend"),
+        ("downs", "backends marked down"),
     ];
     const PROBES: &'static [Probe] = &[];
     const IS_CONNECTED: bool = true;
@@ -314,6 +315,7 @@ impl Protocol for LoadBalancing {
 
     fn assess(config: &Self::Config, run: &mut Assessment) {
         run.scheduled("deployments", config.deploy.iter().map(|deploy| deploy.begin));
+        run.warn_fault_metric("unsafe_retries", "retries of requests that must not be repeated");
         run.accepts_any_reply();
     }
 

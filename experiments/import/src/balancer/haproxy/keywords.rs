@@ -34,7 +34,7 @@ const IRRELEVANT: &str = "acl bind bind-process capture clitimeout compression d
     errorloc302 errorloc303 filter grace http-after-response http-check http-error http-request \
     http-response http-send-name-header id load-server-state-from-file log log-format log-format-sd \
     log-tag monitor monitor-net monitor-uri no option redirect reqadd reqdel reqidel reqirep reqrep \
-    rspadd rspdel rspidel rspirep rsprep source stats stick-table tcp-request tcp-response timeout \
+    rspadd rspdel rspidel rspirep rsprep source stats stick-table tcp-request tcp-response \
     unique-id-format unique-id-header use_backend";
 
 /// The word that identifies a directive, an option or a rule's action.
@@ -48,10 +48,15 @@ pub(super) fn keyword(line: &Directive) -> &str {
 
 /// Notes a line of a backend that was not imported, unless it is known to be irrelevant.
 pub(super) fn note(line: &Directive, notes: &mut Notes) {
+    let is_irrelevant = match line.word(0) {
+        "timeout" => is_in(
+            line.word(1),
+            "client client-fin client-hs http-keep-alive http-request server-fin tarpit tunnel",
+        ),
+        first => is_in(first, IRRELEVANT),
+    };
     let mut tables = [ADMISSION, BACKEND].into_iter();
-    if !tables.any(|table| notes.add_listed(&line.site, keyword(line), table))
-        && !is_in(line.word(0), IRRELEVANT)
-    {
+    if !tables.any(|table| notes.add_listed(&line.site, keyword(line), table)) && !is_irrelevant {
         notes.add(&line.site, "an unknown directive is ignored");
     }
 }

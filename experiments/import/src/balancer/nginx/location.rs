@@ -43,6 +43,7 @@ pub(super) fn apply(
     upstream: &Site,
     pool: &mut Pool,
 ) -> Result<(), Failure> {
+    check_spelling(context)?;
     let (scope, mut passes) = (enter(&Scope::new(), context), Vec::new());
     context.iter().for_each(|block| find(block, &scope, &pool.name, &mut passes));
     if passes.is_empty() {
@@ -70,6 +71,27 @@ pub(super) fn apply(
     }
     pool.settings.extend(settings);
     chosen.note_unmodelled(pool);
+    Ok(())
+}
+
+/// Rejects the mistakes that would hide a modelled directive: a typing error in its name, or a
+/// missing `;` before it.
+fn check_spelling(block: &[Directive]) -> Result<(), Failure> {
+    let distance = |word: &str| {
+        let (_, rest) = word
+            .split_once('_')
+            .filter(|(module, rest)| is_in(module, MODULES) && rest.len() < 32)?;
+        MODELLED.split(' ').map(|known| strsim::osa_distance(rest, known)).min()
+    };
+    for line in block {
+        if distance(line.word(0)) == Some(1) {
+            return Err(line.site.error("a misspelt timeout or retry directive", CHECK_SYNTAX));
+        } else if line.words.iter().skip(1).any(|word| distance(word) == Some(0)) {
+            return Err(line.site.error("missing `;`", CHECK_SYNTAX));
+        } else if is_in(line.word(0), "server location if limit_except") {
+            check_spelling(&line.children)?;
+        }
+    }
     Ok(())
 }
 
@@ -103,7 +125,8 @@ fn find<'a>(block: &'a Directive, outer: &Scope<'a>, upstream: &str, passes: &mu
         {
             // Only the stream module passes from a `server` block.
             let is_stream = block.word(0) == "server";
-            let is_root = block.words == ["location", "/"];
+            let is_root =
+                matches!(block.words()[..], ["location", "/" | "^~/"] | ["location", "^~", "/"]);
             passes.push(Pass {
                 site: &line.site,
                 module,

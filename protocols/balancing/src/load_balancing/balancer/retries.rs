@@ -240,7 +240,9 @@ impl Balancer {
     /// the retry delay (`turn_around`).
     fn schedule_retry(&mut self, mut request: PendingRequest, failure: Failure, fx: &mut Fx<'_>) {
         let (backend, rules) = (request.backend(), self.rules);
-        fx.count("retries", 1);
+        // A request that has tried every backend fails in `dispatch`, without another attempt.
+        let is_sent = u64::from(!(rules.redispatch && self.is_out_of_backends(&request)));
+        fx.count("retries", is_sent);
         let state = request.retry_state.get_or_insert_default();
         state.retries += 1;
         state.connecting_since = None;
@@ -248,7 +250,7 @@ impl Balancer {
         let mut is_immediate = failure == Failure::ConnectTimeout
             || (failure.was_sent() && fx.config().profile == Profile::Haproxy26);
         if self.redispatches(backend, state.retries) {
-            fx.count("redispatches", 1);
+            fx.count("redispatches", is_sent);
             self.release(backend, fx);
             if !rules.avoids_all {
                 state.tried.clear();
