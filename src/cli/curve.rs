@@ -206,6 +206,13 @@ fn answer(name: &str, curve: &Curve, unit: &str) -> String {
             format!("seed {} violated {}: {message}", head.seed, head.label(&violation.property))
         }
     };
+    let best = curve.samples.iter().map(|it| it.throughput() / it.rate).fold(0.0, f64::max);
+    if matches!(curve.limit, Limit::Saturated { .. }) && best < 0.95 {
+        let lost = 100.0 * (1.0 - best);
+        return format!(
+            "{name}: {result}. At every load, at least {lost:.0}% of the work did not succeed."
+        );
+    }
     format!("{name}: {result}.")
 }
 

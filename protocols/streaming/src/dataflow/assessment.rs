@@ -53,7 +53,7 @@ pub(super) fn assess(config: &Config, run: &mut Assessment) {
     }
     warn_of_restart_loop(run);
     if status != JobStatus::Finished {
-        run.warn_metric("slots_missing_max", "task slots were missing");
+        warn_of_obstacles(run);
     }
     let thrown = run.metric("task_exceptions") - run.metric("poison_records_read");
     if thrown < run.metric("task_exceptions_planned_max") {
@@ -148,6 +148,17 @@ fn unread_age(graph: &Graph, read: u64, now: Span) -> Span {
         total
     };
     Span(now.0 - first_below(now.0, &|time| written_by(time) > read))
+}
+
+/// Names what may have kept a job from finishing.
+fn warn_of_obstacles(run: &mut Assessment) {
+    run.warn_metric("slots_missing_max", "task slots were missing");
+    if run.metric("checkpoints") == 0 {
+        run.warn_fault_metric(
+            "messages_overflowed",
+            "messages that did not fit in a link's `queue`",
+        );
+    }
 }
 
 /// Reports the job's status, and how to let a job restart that by default does not.
