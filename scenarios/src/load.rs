@@ -437,13 +437,13 @@ impl MergedScenario {
     }
 
     /// Builds the plan, with the checks that apply to a written or a generated scenario.
-    fn plan<'c>(
+    fn plan(
         &self,
         ctx: &mut LoadContext<'_>,
-        catalog: &'c [Entry],
+        catalog: &[Entry],
         is_generated: bool,
         may_overlap: bool,
-    ) -> Option<(Plan, &'c Entry)> {
+    ) -> Option<(Plan, Entry)> {
         let mut resolved = resolve::plan(ctx, catalog, &self.scenario, is_generated, may_overlap);
         let has_errors = |ctx: &LoadContext<'_>| ctx.findings.iter().any(Finding::is_error);
         if has_errors(ctx) && generated::has_released_marker(&self.sources) {
@@ -461,7 +461,7 @@ impl MergedScenario {
             plan.fault_check_mut().is_generated = true;
         } else {
             self.require_faults(&mut plan);
-            resolve::unused::warn(ctx, entry, &plan);
+            resolve::unused::warn(ctx, &entry, &plan);
         }
         Some((plan, entry))
     }
@@ -518,6 +518,7 @@ impl MergedScenario {
             if swarm.is_none() && !is_generated {
                 let axes: Vec<_> = self.matrix.iter().flat_map(Matrix::paths).collect();
                 resolve::warn_if_unmet(&mut ctx, entry, &axes);
+                resolve::unused::warn_about_axes(&mut ctx, catalog, entry, &axes);
             }
         }
         if self.point.is_some() {
@@ -541,7 +542,7 @@ impl MergedScenario {
             number.iter().for_each(|number| fingerprint.word(u64::from(*number)));
             Loaded {
                 plan,
-                entry: *entry,
+                entry,
                 remarks: Report::default(),
                 name: self.name.clone(),
                 text: self.text.clone(),

@@ -208,15 +208,22 @@ impl Entry {
     }
 }
 
+/// One field of [`Protocol::WRAPPER`]. The constant lets the linker remove the code behind the others.
+macro_rules! wrapper {
+    ($protocol:ident, $field:ident) => {
+        const { if let Some(entry) = $protocol::WRAPPER { Some(entry.$field) } else { None } }
+    };
+}
+
 // The compiler shares instances of `#[inline(never)]` functions between crates. Without the
 // attribute, a catalog that copies an entry from another crate would compile everything behind it
 // again.
 
 #[inline(never)]
 fn run<P: Protocol, B: Build>(plan: &Plan, seed: u64, options: &RunOptions) -> Record {
-    match extension::wrapper_of::<P>(&plan.config) {
-        Some(wrapper) => (wrapper.run)(plan, seed, options),
-        None => simulation::run::<B>(plan, seed, options),
+    match wrapper!(P, run) {
+        Some(wrapper) if extension::is_wrapped::<P>(&plan.config) => wrapper(plan, seed, options),
+        _ => simulation::run::<B>(plan, seed, options),
     }
 }
 
@@ -226,17 +233,17 @@ fn check_determinism<P: Protocol, B: Build>(
     seed: u64,
     options: &RunOptions,
 ) -> Result<Record, Box<Divergence>> {
-    match extension::wrapper_of::<P>(&plan.config) {
-        Some(wrapper) => (wrapper.twins)(plan, seed, options),
-        None => simulation::check_determinism::<B>(plan, seed, options),
+    match wrapper!(P, twins) {
+        Some(wrapper) if extension::is_wrapped::<P>(&plan.config) => wrapper(plan, seed, options),
+        _ => simulation::check_determinism::<B>(plan, seed, options),
     }
 }
 
 #[inline(never)]
 fn script_driver<P: Protocol, B: Build>(plan: &Plan) -> Box<dyn ScriptDriver + '_> {
-    match extension::wrapper_of::<P>(&plan.config) {
-        Some(wrapper) => (wrapper.stage)(plan),
-        None => simulation::script::script_driver::<B>(plan),
+    match wrapper!(P, stage) {
+        Some(wrapper) if extension::is_wrapped::<P>(&plan.config) => wrapper(plan),
+        _ => simulation::script::script_driver::<B>(plan),
     }
 }
 

@@ -13,7 +13,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
-use crate::catalog::{ConfigError, Entry, parse};
+use crate::catalog::{ConfigError, parse};
 use crate::parse::{NameKind, Problem};
 use crate::plan::ErasedConfig;
 use crate::protocol::{Config, ConfigDiagnostic, Protocol};
@@ -52,31 +52,31 @@ pub trait ConfigExtension:
         0
     }
 
-    /// The protocol that these settings select in place of the configured one. Not a stable API.
+    /// Whether these settings select [`Protocol::WRAPPER`]. Not a stable API.
     #[doc(hidden)]
     fn wrapper(&self) -> Option<Wrapper> {
         None
     }
 }
 
-/// A protocol that embeds a released one to add messages and timers to it. It has the same name,
-/// settings, roles and planted bugs. Not a stable API.
+/// Describes the settings that select [`Protocol::WRAPPER`]. Not a stable API.
 #[doc(hidden)]
 #[derive(Clone, Copy)]
 pub struct Wrapper {
-    pub entry: &'static Entry,
-    /// The type of the embedded protocol. Others with the same settings are not wrapped.
+    /// The protocol that is wrapped. Others with the same settings are not.
     pub inner: TypeId,
     /// The keys that only the wrapper reads.
     pub keys: &'static [&'static str],
+    /// The key that turns the wrapper off if it is `false`.
+    pub switch: &'static str,
     /// A warning and its hint, for where the wrapper cannot run.
     pub unavailable: (&'static str, &'static str),
 }
 
-/// Returns the wrapper that runs in place of `P` with these settings.
-pub(crate) fn wrapper_of<P: Protocol>(config: &ErasedConfig) -> Option<&'static Entry> {
-    let wrapper = split::<P::Config>(config).1?.selected_wrapper()?;
-    (wrapper.inner == TypeId::of::<P>()).then_some(wrapper.entry)
+/// Returns whether [`Protocol::WRAPPER`] runs in place of `P` with these settings.
+pub(crate) fn is_wrapped<P: Protocol>(config: &ErasedConfig) -> bool {
+    let wrapper = split::<P::Config>(config).1.and_then(ErasedExtension::selected_wrapper);
+    wrapper.is_some_and(|wrapper| wrapper.inner == TypeId::of::<P>())
 }
 
 /// See [`ConfigExtension::value_size`].

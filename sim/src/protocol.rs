@@ -371,6 +371,10 @@ pub trait Protocol: Sized + Debug + 'static {
     /// interval `every`, and may have a count `records` or fixed `times`. Not a stable API.
     #[doc(hidden)]
     const INPUT_TABLES: &'static [&'static str] = &[];
+    /// A protocol that embeds this one to add messages and timers, and runs in its place if the
+    /// config's extension selects it. It has the same name, settings, roles and bugs. Not a stable API.
+    #[doc(hidden)]
+    const WRAPPER: Option<&'static crate::catalog::Entry> = None;
     /// Whether reordered messages make the protocol slow. If so, `rehearsal new` configures FIFO
     /// links.
     const PREFERS_FIFO: bool = false;

@@ -47,3 +47,10 @@ fn a_secret_in_any_key_is_redacted() {
         assert!(!err.contains("hunter2"), "{err}");
     }
 }
+
+#[test]
+fn an_axis_for_one_of_two_protocols_gets_a_hint() {
+    let warnings = |line: &str| dir().run_line(&format!("run {line} --seeds 0..1")).exits(0).err;
+    assert!(warnings("plain.toml --matrix raft.heartbeat=20ms,40ms").contains(KEYS));
+    assert!(!warnings("axis.toml").contains("does not apply"));
+}

@@ -83,6 +83,9 @@ pub struct LeaderClient<M: Machine> {
     slots: Vec<Slot<M>>,
     /// The indices of the idle sessions.
     free: Vec<u32>,
+    /// The server at which operations have reached their deadline since the last response, and when
+    /// the first did.
+    silent: Option<(NodeId, LocalTime)>,
 }
 
 /// The state of one session.
@@ -129,7 +132,7 @@ impl<M: Machine> LeaderClient<M> {
     /// If there is no server.
     pub fn boot<P: LeaderBased<M>>(fx: &Effects<'_, P>) -> LeaderClient<M> {
         let first = fx.all(P::SERVER).next().unwrap_or_else(|| panic!("no server to ask"));
-        LeaderClient { leader: first, slots: Vec::new(), free: Vec::new() }
+        LeaderClient { leader: first, slots: Vec::new(), free: Vec::new(), silent: None }
     }
 
     /// Starts an operation in a free session, or in a new one.
@@ -146,6 +149,7 @@ impl<M: Machine> LeaderClient<M> {
             self.slots.push(Slot { serial: 0, pending: None });
             u32::try_from(self.slots.len() - 1).expect("fewer than 2^32 operations in flight")
         });
+        let unresponsive = self.long_silent(fx);
         let session = &mut self.slots[slot as usize];
         session.serial += 1;
         session.pending = Some(PendingOperation {
@@ -154,7 +158,7 @@ impl<M: Machine> LeaderClient<M> {
             target: None,
             hops: 0,
             backoffs: 0,
-            unresponsive: None,
+            unresponsive,
             deadline: P::call_deadline(fx)
                 .map(|limit| LocalTime(fx.now().0.saturating_add(limit.0))),
         });
@@ -193,18 +197,38 @@ impl<M: Machine> LeaderClient<M> {
     /// still the presumed leader. Otherwise, ten concurrent timeouts would skip ten servers.
     pub fn on_retry<P: LeaderBased<M>>(&mut self, slot: u32, fx: &mut Effects<'_, P>) {
         let Some(pending) = &mut self.slots[slot as usize].pending else { return };
+        if pending.deadline.is_some_and(|deadline| fx.now() >= deadline) {
+            return self.give_up(slot, fx);
+        }
         pending.hops = 0;
         pending.unresponsive = pending.target.or(pending.unresponsive);
         if pending.target == Some(self.leader) {
             self.leader = server_after(self.leader, fx);
         }
-        if pending.deadline.is_some_and(|deadline| fx.now() >= deadline) {
-            fx.reply(pending.call, Outcome::Unknown);
-            self.slots[slot as usize].pending = None;
-            return self.free.push(slot);
-        }
         fx.count("retries", 1);
         self.send_request(slot, fx);
+    }
+
+    /// Ends an operation at its deadline. That may be too short to judge a server by, so the client
+    /// moves on only after a request timeout without any response.
+    fn give_up<P: LeaderBased<M>>(&mut self, slot: u32, fx: &mut Effects<'_, P>) {
+        let Some(pending) = self.slots[slot as usize].pending.take() else { return };
+        fx.reply(pending.call, Outcome::Unknown);
+        self.free.push(slot);
+        if pending.target != Some(self.leader) {
+            return;
+        }
+        if self.silent.is_none_or(|(server, _)| server != self.leader) {
+            self.silent = Some((self.leader, fx.now()));
+        } else if self.long_silent(fx).is_some() {
+            self.leader = server_after(self.leader, fx);
+        }
+    }
+
+    /// Returns the server that has let deadlines pass for a whole request timeout.
+    fn long_silent<P: LeaderBased<M>>(&self, fx: &Effects<'_, P>) -> Option<NodeId> {
+        let (server, since) = self.silent?;
+        (fx.now().since(since) >= P::patience(fx.config()).0).then_some(server)
     }
 
     /// Handles a redirect from a server that is not the leader. `hint` is the leader that the
@@ -278,6 +302,9 @@ impl<M: Machine> LeaderClient<M> {
         reply: ReplyOf<M>,
         fx: &mut Effects<'_, P>,
     ) {
+        if self.silent.take().is_some() {
+            self.leader = from; // Even a late response shows who leads.
+        }
         if !self.is_pending(session, serial, fx) {
             return;
         }

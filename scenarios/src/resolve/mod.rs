@@ -44,15 +44,16 @@ const MAX_DURATION: Span = Span::secs(10 * 365 * 24 * 3600);
 
 /// Builds the plan and reports diagnostics to `ctx`. Some errors do not prevent a plan, so the
 /// caller must also check the diagnostics.
-pub(crate) fn plan<'c>(
+pub(crate) fn plan(
     ctx: &mut LoadContext<'_>,
-    catalog: &'c [Entry],
+    catalog: &[Entry],
     scenario: &str,
     is_generated: bool,
     may_overlap: bool,
-) -> Option<(Plan, &'c Entry)> {
+) -> Option<(Plan, Entry)> {
     let top = top(ctx, catalog);
     let entry = entry(ctx, catalog).map(|entry| wrapper::select(ctx, entry));
+    let entry = entry.as_ref();
     let duration = top.as_ref().and_then(|top| duration(ctx, top.duration));
     let mut cluster = entry.and_then(|entry| Cluster::read(ctx, entry));
     let mut settings = Settings::default();
@@ -118,7 +119,7 @@ pub(crate) fn plan<'c>(
     };
     *plan.settings_mut() = settings;
     plan.fault_check_mut().optional = optional;
-    Some((plan, entry))
+    Some((plan, *entry))
 }
 
 /// The round-trip time between servers, against which a protocol checks its timeouts.

@@ -8,7 +8,8 @@ use rehearsal_sim::uses::{Feature, Uses};
 use crate::diagnose;
 use crate::language::FAULT_KINDS;
 use crate::read::LoadContext;
-use crate::tree::{Path, Tree};
+use crate::report::Finding;
+use crate::tree::{Path, Step, Tree};
 
 /// The keys that have an effect only if the protocol uses the given feature. Disk, clock and
 /// processor keys can also be set per node.
@@ -89,6 +90,27 @@ pub(crate) fn warn(ctx: &mut LoadContext<'_>, entry: &Entry, plan: &Plan) {
         let (site, help) = (ctx.site(&at.key(kind)), help(entry, &uses, feature));
         let key = Path::of(if feature == Feature::Leader { "leader" } else { kind });
         ctx.report(diagnose::without_effect(site, &key, &reason, &help));
+    }
+}
+
+/// Warns if a matrix compares protocols, and varies a setting that they share for only one of them.
+pub(crate) fn warn_about_axes(
+    ctx: &mut LoadContext<'_>,
+    catalog: &[Entry],
+    entry: &Entry,
+    axes: &[&Path],
+) {
+    for axis in axes.iter().filter(|_| axes.contains(&&Path::of("protocol"))) {
+        let [Step::Key(table), Step::Key(key)] = &axis.0[..] else { continue };
+        let own = Path::of(entry.name).key(key);
+        if catalog.iter().any(|other| other.name == table)
+            && !axes.contains(&&own)
+            && crate::schema::of_config(entry)["properties"].get(key).is_some()
+        {
+            let message = format!("the axis `{axis}` does not apply to `{}`", entry.name);
+            let help = format!("to vary both, name the axis \"{axis},{own}\"");
+            ctx.report(Finding::warning(ctx.key_site(axis), message).help(help));
+        }
     }
 }
 

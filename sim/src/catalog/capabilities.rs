@@ -38,7 +38,20 @@ struct Capabilities {
     value_size: fn(&ErasedConfig) -> u64,
     wrapper_key: Option<&'static str>,
     selected_wrapper: fn(&ErasedConfig) -> Option<Wrapper>,
-    wrapper: fn(&ErasedConfig) -> Option<&'static Entry>,
+    wrapper: fn(&Entry, &ErasedConfig) -> Option<Entry>,
+}
+
+/// Returns `entry` with the kinds, metrics and capabilities of its wrapper. Its own functions already
+/// run the wrapper, so a program that only loads scenarios links none of the wrapper's code.
+fn wrapped<P: Protocol>(entry: &Entry, config: &ErasedConfig) -> Option<Entry> {
+    let (messages, timers, ranks, metrics, configure) = const {
+        match P::WRAPPER {
+            Some(it) => Some((it.messages, it.timers, it.ranks, it.metrics, it.configure)),
+            None => None,
+        }
+    }?;
+    let wrapped = Entry { messages, timers, ranks, metrics, configure, ..*entry };
+    extension::is_wrapped::<P>(config).then_some(wrapped)
 }
 
 #[inline(never)]
@@ -63,7 +76,7 @@ pub(super) fn configure<P: Protocol>(table: &Value) -> Result<ErasedConfig, Conf
         value_size: extension::value_size::<P::Config>,
         wrapper_key: P::Config::extension().and_then(|extension| extension.wrapper_key),
         selected_wrapper: |config| extension::split::<P::Config>(config).1?.selected_wrapper(),
-        wrapper: extension::wrapper_of::<P>,
+        wrapper: wrapped::<P>,
     })))
 }
 
@@ -182,8 +195,8 @@ impl Entry {
     }
 
     /// The entry that runs in place of this one with these settings.
-    pub fn wrapper(&self, config: &ErasedConfig) -> Option<&'static Entry> {
-        (self.capabilities()?.wrapper)(config)
+    pub fn wrapper(&self, config: &ErasedConfig) -> Option<Entry> {
+        (self.capabilities()?.wrapper)(self, config)
     }
 
     /// See [`Config::STARTER`].

@@ -75,3 +75,14 @@ fn a_deadline_prevents_a_retry_storm() {
     assert_eq!((limited.verdict, unlimited.verdict), (RunVerdict::Pass, RunVerdict::Fail));
     assert!(warns(&unlimited, "retries") && !warns(&limited, "retries"));
 }
+
+#[test]
+fn a_client_with_a_short_deadline_keeps_its_leader_until_that_fails() {
+    for protocol in PROTOCOLS {
+        // An operation takes 4.2 ms, so one that needs a redirect is too late.
+        let deadline = format!("{protocol}.deadline=5ms");
+        assert!(summary(&cluster(protocol), &[&deadline]).operations.ok >= 28, "{protocol}");
+        let crash = "fault=[{ at='1500ms', crash='leader' }]";
+        assert!(summary(&cluster(protocol), &[&deadline, crash]).operations.ok >= 20, "{protocol}");
+    }
+}

@@ -112,3 +112,30 @@ fn the_plain_entry_runs_the_server_too() {
     assert!(direct.metrics["proposals_forwarded"] > 0);
     assert_eq!(direct.digest, run(&loaded, 1).head.digest);
 }
+
+#[test]
+fn a_wiped_member_can_be_removed_and_added_again() {
+    let head = summary(
+        CLUSTER,
+        &[
+            "raft.plan=[{ at='2s', transfer='n1' }, { at='6s', members=['n1', 'n2'] }, { at='7s', members=['n1', 'n2', 'n3'] }]",
+            "fault=[{ at='5s', wipe='n3', restart_after='3s' }, { at='10s', kill='n2' }]",
+        ],
+    );
+    assert_eq!((head.metrics["exits"], head.metrics["plan_steps_finished"]), (0, 3));
+    assert!(head.metrics["unavailable_ns"] < 500_000_000);
+}
+
+#[test]
+fn impossible_settings_are_refused() {
+    for (set, expected) in [
+        (&["node.client1.raft.serializable_reads=true"][..], "cannot differ between nodes"),
+        (&["raft.learners=['n1']"], "n1 cannot be a learner"),
+        (&["raft.learners=['n3']", "raft.plan[0].transfer=n3"], "names only `learners`"),
+        (&["raft.deadline=0s"], "greater than zero"),
+        (&["raft.value_size=2GiB"], "at most 1GiB"),
+    ] {
+        let error = load(CLUSTER, set).expect_err(expected);
+        assert!(error.contains(expected), "{error}");
+    }
+}

@@ -318,6 +318,7 @@ impl<M: Machine> Protocol for Raft<M> {
         ("entries_appended", "entries appended"),
     ];
     const PROBES: &'static [Probe] = probes::ALL;
+    const WRAPPER: Option<&'static rehearsal_sim::catalog::Entry> = Some(&etcd::ENTRY);
     type Bug = Bug;
     type Config = Config;
     type Role = Role;

@@ -21,7 +21,7 @@ use rehearsal_sim::view::View;
 
 use super::client::server_after;
 use crate::raft::admin_plan::{AdminRequest, Step};
-use crate::raft::{Fx, Message, Raft, Role, Timer};
+use crate::raft::{Fx, Message, Raft, Role, Timer, probes};
 
 /// The operator's progress through the plan.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -152,7 +152,9 @@ pub(super) fn assess(plan: &[Step], run: &mut Assessment) {
         _ if plan.len() == 1 => "the plan's step did not finish".to_owned(),
         unfinished => format!("{unfinished} of {} plan steps did not finish", plan.len()),
     };
-    run.warn_as(WarningKind::Fault, &text);
+    let was_aborted = run.metric(probes::TRANSFER_GIVEN_UP.name) > 0;
+    let cause = if was_aborted { " (a leadership transfer timed out)" } else { "" };
+    run.warn_as(WarningKind::Fault, &(text + cause));
 }
 
 fn position(step: u64) -> Option<usize> {

@@ -10,10 +10,10 @@ use rehearsal_sim::time::{Span, SpanRange};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::admin_plan::ServerName;
+use super::Raft;
+use super::admin_plan::{ServerName, Step};
 use super::config::{Config, MembershipChange, Reads};
 use super::ticker::election_ticks;
-use super::{Raft, etcd};
 
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub(super) struct Settings {
@@ -100,6 +100,12 @@ impl Settings {
         self.learners.iter().flatten().any(|name| name.node() == server)
     }
 
+    /// Returns whether a step names only learners, as the new leader or as the members.
+    fn lacks_voter(&self, step: &Step) -> bool {
+        let mut named = step.members.iter().flatten().chain(&step.transfer);
+        step.is_well_formed() && named.all(|name| self.never_votes(name.node()))
+    }
+
     /// Reports the settings that need etcd's server, or that it cannot follow.
     fn review_server(
         &self,
@@ -132,6 +138,10 @@ impl Settings {
                 "n1 cannot be a learner".into(),
                 "name the last servers instead",
             );
+        }
+        if let Some(index) = config.plan.iter().position(|step| self.lacks_voter(step)) {
+            let message = format!("step {} of the plan names only `learners`", index + 1);
+            report(true, "plan", message, "a learner can neither lead nor form a cluster");
         }
         if config.membership == MembershipChange::Joint {
             let message = "`membership` has no effect: etcd changes one member at a time";
@@ -220,6 +230,7 @@ impl ConfigExtension for Settings {
             varied.election_timeout.hi = Span(varied.election_timeout.lo.0.saturating_mul(2));
         }
         if let Some(etcd) = self.base_defaults().filter(|_| self.has_server()) {
+            varied.plan.retain(|step| !self.lacks_voter(step));
             let Config {
                 check_quorum, leader_stickiness, reads, membership, request_timeout, ..
             } = etcd;
@@ -241,9 +252,9 @@ impl ConfigExtension for Settings {
 
     fn wrapper(&self) -> Option<Wrapper> {
         self.has_server().then(|| Wrapper {
-            entry: &etcd::ENTRY,
             inner: TypeId::of::<Raft<KeyValue>>(),
             keys: &SERVER_KEYS,
+            switch: "etcd_server",
             unavailable: (
                 "etcd's server and client run only if a whole `raft` cluster has a profile",
                 "the profile's timers and defaults apply; to use only those, set `etcd_server = false`",

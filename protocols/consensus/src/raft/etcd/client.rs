@@ -5,7 +5,7 @@
 //! retries reads, but never a write that a member may have proposed.
 
 use rehearsal_protocols_common::kv::{Operation, Reply};
-use rehearsal_protocols_common::session::Session;
+use rehearsal_protocols_common::session::{Request, Session};
 use rehearsal_sim::embed::Embeds as _;
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::protocol::{Input, NodeId};
@@ -86,10 +86,7 @@ impl Client {
     pub(super) fn step(&mut self, input: Input<Etcd>, fx: &mut Fx<'_>) {
         match input {
             Input::Call { id, operation } => self.on_call(id, operation, fx),
-            Input::Timer(Timer::Deadline(slot)) => {
-                let was_sent = self.calls.get(&slot).is_some_and(|call| call.attempts > 0);
-                self.finish(slot, if was_sent { Outcome::Unknown } else { Outcome::Failed }, fx);
-            }
+            Input::Timer(Timer::Deadline(slot)) => self.on_deadline(slot, fx),
             Input::Timer(Timer::Raft(raft::Timer::Retry(slot))) => self.send(slot, fx),
             Input::Timer(Timer::Connect(member)) => match self.endpoints.get(&member) {
                 Some(Connection::Backoff { failures }) => self.connect(member, *failures, fx),
@@ -218,6 +215,17 @@ impl Client {
         } else {
             self.send(slot, fx);
         }
+    }
+
+    fn on_deadline(&mut self, slot: u32, fx: &mut Fx<'_>) {
+        let Some(&Call { operation, serial, attempts, target, .. }) = self.calls.get(&slot) else {
+            return;
+        };
+        if let Some(member) = target {
+            let session = Session { client: fx.me(), incarnation: fx.incarnation(), slot };
+            fx.send(member, Message::Cancel(Request { session, serial, operation }));
+        }
+        self.finish(slot, if attempts > 0 { Outcome::Unknown } else { Outcome::Failed }, fx);
     }
 
     fn finish(&mut self, slot: u32, outcome: Outcome<Reply>, fx: &mut Fx<'_>) {

@@ -117,6 +117,10 @@ impl Member {
                 }
             }
             Message::Proposal(request) if self.is_member() => self.writes.relay(request),
+            Message::Cancel(request) => {
+                self.writes.cancel_one(&request);
+                self.reads.cancel_one(&request);
+            }
             Message::ReadIndex { member, id } => self.on_read_index(member, id, fx),
             Message::ReadIndexReply { id, index } => self.reads.on_index(id, index, fx),
             Message::CommitTo { index } if index > self.server.last_index() => {

@@ -120,6 +120,9 @@ impl Member {
             Some(_) if self.server.configuration_index() > commit => {}
             Some((Change::Promote, learner)) if !is_caught_up(learner) => {}
             Some((change, server)) if self.is_safe(change, server, fx) => {
+                if matches!(change, Change::AddVoter | Change::AddLearner) {
+                    self.server.reset_progress(server);
+                }
                 let command = self.command_for(change, server);
                 self.propose(command, fx);
             }

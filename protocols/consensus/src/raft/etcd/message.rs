@@ -42,6 +42,8 @@ pub(super) enum Message {
     Hello,
     /// The member accepts no further requests. The client acknowledges this by returning it.
     GoAway,
+    /// The client's deadline has passed.
+    Cancel(Request<KeyValue>),
     Error {
         session: Session,
         serial: u64,
@@ -49,7 +51,7 @@ pub(super) enum Message {
     },
 }
 
-kinds!(Message { in Raft(RaftMessage), Proposal, ReadIndex, ReadIndexReply, CommitTo, LinkHeartbeat, Removed, Hello, GoAway, Error });
+kinds!(Message { in Raft(RaftMessage), Proposal, ReadIndex, ReadIndexReply, CommitTo, LinkHeartbeat, Removed, Hello, GoAway, Cancel, Error });
 
 /// Why a member fails a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -82,7 +84,7 @@ impl protocol::Message for Message {
     fn digest(&self, digest: &mut Digest) {
         match self {
             Message::Raft(inner) => inner.digest(digest),
-            Message::Proposal(request) => digest.word(request.digest()),
+            Message::Proposal(request) | Message::Cancel(request) => digest.word(request.digest()),
             Message::ReadIndex { id, .. } => digest.word(*id),
             Message::ReadIndexReply { index, .. }
             | Message::CommitTo { index }
@@ -98,7 +100,9 @@ impl fmt::Debug for Message {
         let kind = Message::KINDS[self.kind()];
         match self {
             Message::Raft(inner) => inner.fmt(f),
-            Message::Proposal(request) => write!(f, "{kind} {request:?}"),
+            Message::Proposal(request) | Message::Cancel(request) => {
+                write!(f, "{kind} {request:?}")
+            }
             Message::ReadIndex { member, id } => write!(f, "{kind} {id} of {}", Voter(*member)),
             Message::ReadIndexReply { id, index } => write!(f, "{kind} {id} index={index}"),
             Message::CommitTo { index } | Message::Removed { index } => {

@@ -168,6 +168,9 @@ impl Protocol for Etcd {
     fn assess(config: &Config, run: &mut Assessment) {
         operator::assess(&config.plan, run);
         run.set_metric("leader_changes", run.metric("elections").unsigned_abs().saturating_sub(1));
+        if ["disks_wiped", "members_exited", "exits"].iter().all(|name| run.metric(name) > 0) {
+            run.warn_as(WarningKind::Fault, "a wiped member exited, because it had lost its log");
+        }
         if run.metric("membership_changes_refused") > 0 {
             let text =
                 "the leader refused a membership change: too few voters had been connected for 5s";
@@ -203,6 +206,5 @@ impl Protocol for Etcd {
 
     fn define_metrics(metrics: &mut MetricDefinitions) {
         metrics.include::<Raft>();
-        metrics.add(include_str!("metrics.txt"));
     }
 }

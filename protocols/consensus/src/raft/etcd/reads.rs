@@ -76,6 +76,14 @@ impl Reads {
         }
     }
 
+    pub(super) fn cancel_one(&mut self, request: &Request<KeyValue>) {
+        for batch in [&mut self.batch, &mut self.next_batch] {
+            if let Some(at) = batch.iter().position(|other| other == request) {
+                batch.remove(at);
+            }
+        }
+    }
+
     pub(super) fn is_idle(&self) -> bool {
         self.batch.is_empty() && self.next_batch.is_empty()
     }

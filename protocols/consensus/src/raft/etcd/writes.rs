@@ -10,7 +10,7 @@ use rehearsal_protocols_common::retrying_client::DedupStatus;
 use rehearsal_protocols_common::session::{Replica, Request, Session};
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::sorted::SortedMap;
-use rehearsal_sim::time::{LocalTime, Span};
+use rehearsal_sim::time::LocalTime;
 
 use super::member::Member;
 use super::message::Error;
@@ -28,15 +28,10 @@ pub(super) struct Writes {
     queue: VecDeque<(Request<KeyValue>, bool)>,
 }
 
-/// The client's deadline also cancels its request at the member.
-fn timeout(fx: &Fx<'_>) -> Span {
-    request_timeout(fx).min(settings(fx).deadline.unwrap_or(Span(u64::MAX)))
-}
-
 impl Writes {
     pub(super) fn accept(&mut self, request: Request<KeyValue>, fx: &mut Fx<'_>) {
         if self.arrivals.is_empty() {
-            fx.arm(Timer::WriteTimeout, timeout(fx));
+            fx.arm(Timer::WriteTimeout, request_timeout(fx));
         }
         self.arrivals.push_back((fx.now(), request.digest()));
         self.waiting.insert(request.digest(), (request.session, request.serial));
@@ -63,8 +58,8 @@ impl Writes {
         while let Some((arrived, id)) = self.arrivals.front().copied() {
             if self.waiting.contains_key(&id) {
                 let age = fx.now().since(arrived);
-                if age < timeout(fx) {
-                    return fx.arm(Timer::WriteTimeout, timeout(fx) - age);
+                if age < request_timeout(fx) {
+                    return fx.arm(Timer::WriteTimeout, request_timeout(fx) - age);
                 }
                 fx.count("requests_timed_out", 1);
                 let queued =
@@ -89,6 +84,10 @@ impl Writes {
 
     pub(super) fn cancel(&mut self, client: NodeId) {
         self.waiting.retain(|_, (session, _)| session.client != client);
+    }
+
+    pub(super) fn cancel_one(&mut self, request: &Request<KeyValue>) {
+        self.waiting.remove(&request.digest());
     }
 
     pub(super) fn is_idle(&self) -> bool {

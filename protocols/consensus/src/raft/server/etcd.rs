@@ -176,6 +176,15 @@ impl<M: Machine> Server<M> {
         self.append_configuration(next, fx);
     }
 
+    /// Forgets what a server acknowledged as an earlier member, because it may have a new disk.
+    pub(in crate::raft) fn reset_progress(&mut self, server: NodeId) {
+        let RoleState::Leader(leader) = &mut self.role else { return };
+        leader.match_index[server.index()] = 0;
+        leader.next_index[server.index()] = self.log.last_index() + 1;
+        leader.in_flight[server.index()].clear();
+        self.outgoing_snapshots.remove(&server);
+    }
+
     /// Starts a heartbeat round for a ReadIndex request.
     pub(in crate::raft) fn confirm_leadership(&mut self, fx: &mut Fx<'_, M>) {
         self.start_round(fx);
