@@ -56,7 +56,12 @@ fn the_profile_reaches_single_nodes_and_embedded_protocols() {
             + "\n[cluster]\n"
             + (load(&minimal(protocol), &[]).unwrap().entry.roles)()[0].plural
             + " = 1";
-        assert_eq!(digest(&alone, &[&profile]), digest(&alone, &[&format!("node.n1.{profile}")]));
+        let (own, timers_only) =
+            (format!("node.n1.{profile}"), format!("{protocol}.etcd_server=false"));
+        assert_eq!(
+            digest(&alone, &[&profile, &timers_only]),
+            digest(&alone, &[&own, &timers_only])
+        );
     }
 }
 

@@ -196,7 +196,7 @@ fn nginx_tries_each_backend_once() {
         let (called, failed) = (head.operations.called, head.operations.failed);
         assert!(called - failed <= 1, "{policy}: {failed} of {called} have failed");
         let retries = head.metrics["retries"].unsigned_abs();
-        assert!(retries.abs_diff(3 * called) <= 3, "{policy}: {retries} retries of {called}");
+        assert!(retries.abs_diff(2 * called) <= 2, "{policy}: {retries} retries of {called}");
     }
 }
 

@@ -6,14 +6,13 @@
 
 use rehearsal_protocols_common::kv::{KeyValue, Operation};
 use rehearsal_protocols_common::session::Request;
-use rehearsal_sim::mutant;
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::time::{LocalTime, Span};
 
 use super::member::Member;
 use super::message::Error;
 use super::{Fx, Message, RaftMessage, Timer, request_timeout, settings};
-use crate::raft::{Bug, config, probes};
+use crate::raft::{Server, config, probes};
 
 /// `readIndexRetryTime`.
 const RETRY: Span = Span::millis(500);
@@ -96,7 +95,7 @@ impl Member {
             return false;
         }
         if settings(fx).serializable_reads == Some(true)
-            || mutant!(fx, Bug::LocalReads, false, self.is_leader())
+            || (self.is_leader() && self.with_server(fx, |_, fx| Server::skips_confirmation(fx)))
         {
             self.serve(request, fx);
         } else if fx.config().reads == config::Reads::Log {
@@ -155,9 +154,8 @@ impl Member {
 
     pub(super) fn on_read_index(&mut self, member: NodeId, id: u64, fx: &mut Fx<'_>) {
         if self.is_leader() {
-            let (confirmed, latest) = self.server.rounds();
-            let in_progress = (latest > confirmed).then_some((latest, self.server.commit_index()));
-            let round = mutant!(fx, Bug::ReadSharesRound, None, in_progress);
+            let round = self.with_server(fx, |server, fx| server.round_to_join(fx));
+            let round = round.map(|round| (round, self.server.commit_index()));
             self.reads.requests.push(IndexRequest { member, id, round });
         } else if let Some(leader) = self.server.leader() {
             fx.send(leader, Message::ReadIndex { member, id });

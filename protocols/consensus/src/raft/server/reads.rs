@@ -50,25 +50,32 @@ impl<M: Machine> Server<M> {
         if self.replica.read(operation).is_none() {
             return false;
         }
-        let skips_confirmation = mutant!(fx, Bug::LocalReads, false, true);
-        if skips_confirmation || self.has_lease(fx) {
+        if Self::skips_confirmation(fx) || self.has_lease(fx) {
             fx.count(probes::READ_BY_LEASE.name, 1);
             self.serve_read(session, serial, operation, fx);
             return true;
         }
-        let RoleState::Leader(leader) = &self.role else { return false };
         if fx.config().reads == Reads::Log {
             return false;
         }
         if self.pending_reads.iter().any(|read| (read.session, read.serial) == (session, serial)) {
             return true; // A retry of a pending read needs no second response.
         }
-        let in_progress =
-            Some(leader.rounds.latest()).filter(|round| *round > leader.rounds.confirmed());
-        let round = mutant!(fx, Bug::ReadSharesRound, None, in_progress);
+        let round = self.round_to_join(fx);
         self.pending_reads.push(Read { session, serial, operation: operation.clone(), round });
         self.start_read_round(fx);
         true
+    }
+
+    /// Returns `false`: even a leader must confirm that it leads before it serves a read.
+    pub(in crate::raft) fn skips_confirmation(fx: &Fx<'_, M>) -> bool {
+        mutant!(fx, Bug::LocalReads, false, true)
+    }
+
+    /// Returns `None`: a round in progress started before a new read, so it cannot confirm that read.
+    pub(in crate::raft) fn round_to_join(&self, fx: &Fx<'_, M>) -> Option<u64> {
+        let (confirmed, latest) = self.rounds();
+        mutant!(fx, Bug::ReadSharesRound, None, (latest > confirmed).then_some(latest))
     }
 
     /// Returns whether this leader holds a lease, during which no other server can be elected.
