@@ -13,7 +13,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 /// The number of protocols in each WebAssembly module, which bounds its download size.
-const PROTOCOLS_PER_MODULE: usize = 2;
+const PROTOCOLS_PER_MODULE: usize = 1;
 /// The number of seeds that one search tries.
 const SEARCH_SEEDS: u64 = 1_000;
 
