@@ -45,7 +45,7 @@ pub fn schema(catalog: &[Entry]) -> Value {
     root["allOf"] = supplied.collect();
     root["if"] = json!({ "anyOf": [{ "required": ["extends"] }, { "required": ["matrix"] }] });
     for section in SECTIONS {
-        for keyword in ["required", "oneOf"] {
+        for keyword in ["required", "oneOf", "anyOf"] {
             let table = root["properties"][section].as_object_mut();
             if let Some(rule) = table.and_then(|table| table.remove(keyword)) {
                 let standalone = &mut root["else"]["properties"][section];
@@ -70,6 +70,7 @@ pub(crate) fn complete_schema(catalog: &[Entry]) -> Value {
     network["properties"]["link"] = json!({ "description": links, "type": "array", "items": link });
     let link = object::<PlaceLinkTable>(&mut generator);
     let mut topology = object::<TopologyTable>(&mut generator);
+    topology["anyOf"] = json!([{ "required": ["places"] }, { "required": ["spread"] }]);
     let links = "The links between places, `[[topology.link]]`.";
     topology["properties"]["link"] =
         json!({ "description": links, "type": "array", "items": link });
