@@ -151,6 +151,7 @@ fn errors_name_the_cause_and_quote_no_value() {
         ("backend a\nserver-template s 4000000000 h", "limit of 1000 servers"),
         ("backend a\nserver s h backup", "every server is a backup"),
         ("upstream a { server me:SECRET@h; }", "no credentials"),
+        ("upstream a { server h weight=0; }", "lb:1: nginx rejects `weight=0`"),
         ("upstream a { server h SECRET; }", "unknown parameter"),
         ("upstream a { server h\nserver SECRET; }", "lb:1: missing `;`"),
         ("upstream a { server h; } proxy_read_timout 1;", "misspelt"),

@@ -67,6 +67,9 @@ fn add_server(line: &Directive, pool: &mut Pool) -> Result<(), Failure> {
     for parameter in parameters {
         let (keyword, value) = parameter.split_once('=').unwrap_or((parameter, ""));
         match keyword {
+            "weight" if site.number(keyword, value)? == 0 => {
+                return Err(site.error("nginx rejects `weight=0`", "mark the server as `down`"));
+            }
             "weight" => weight = site.number(keyword, value)?,
             "max_conns" => max_conns = site.number(keyword, value)?,
             "max_fails" => max_fails = site.number(keyword, value)?,
