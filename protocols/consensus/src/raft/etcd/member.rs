@@ -198,6 +198,7 @@ impl Member {
     /// Does whatever the last input has made possible.
     pub(super) fn advance(&mut self, fx: &mut Fx<'_>) {
         self.refresh_members(fx);
+        self.server.abort_snapshots(|peer| self.links.active().any(|(active, _)| active == peer));
         self.shorten_first_timeout(fx);
         let has_leader = self.server.leader().is_some();
         let is_current =

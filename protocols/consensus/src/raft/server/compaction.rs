@@ -61,7 +61,10 @@ impl<M: Machine> Server<M> {
         let Some(term) = self.log.term_at(index) else { return };
         let base = Base { index, term, prefix: self.applied_digest };
         self.membership.compact(index);
-        self.log.compact(index.saturating_sub(fx.config().snapshot_tail_len()));
+        // etcd keeps the entries that the receiver of a snapshot needs next (`inflightSnapshots`).
+        if self.etcd.is_none() || self.outgoing_snapshots.is_empty() {
+            self.log.compact(index.saturating_sub(fx.config().snapshot_tail_len()));
+        }
         let without_sessions = || self.replica.without_sessions();
         let replica =
             mutant!(fx, Bug::SessionsNotInSnapshot, self.replica.clone(), without_sessions());
@@ -121,21 +124,25 @@ impl<M: Machine> Server<M> {
     }
 
     /// Sends the first unacknowledged chunk to a follower, starting a transfer if none is in
-    /// progress. Returns the snapshot's last included index.
+    /// progress. etcd streams all remaining chunks. Returns the snapshot's last included index.
     fn send_chunk(&mut self, to: NodeId, fx: &mut Fx<'_, M>) -> Option<u64> {
         let latest = self.snapshot.as_ref()?;
         let transfer = self.outgoing_snapshots.entry(to).or_insert_with(|| {
             fx.count("snapshots_sent", 1);
             SnapshotTransfer { snapshot: latest.clone(), arrived: 0 }
         });
-        let rest = transfer.snapshot.size.saturating_sub(transfer.arrived);
-        let (offset, snapshot) = (transfer.arrived, transfer.snapshot.clone());
-        let length = u64::from(fx.config().snapshot_chunk).min(rest);
-        let length = u32::try_from(length).expect("the chunk size is a u32");
-        let term = self.current_term;
-        let index = snapshot.base.index;
-        fx.send(to, Message::InstallSnapshot { term, offset, length, snapshot });
-        Some(index)
+        let (term, size, mut offset) =
+            (self.current_term, transfer.snapshot.size, transfer.arrived);
+        loop {
+            let length = u64::from(fx.config().snapshot_chunk).min(size.saturating_sub(offset));
+            let length = u32::try_from(length).expect("the chunk size is a u32");
+            let snapshot = transfer.snapshot.clone();
+            fx.send(to, Message::InstallSnapshot { term, offset, length, snapshot });
+            offset += u64::from(length);
+            if self.etcd.is_none() || offset >= size {
+                return Some(transfer.snapshot.base.index);
+            }
+        }
     }
 
     /// Records a follower's progress, and sends the next chunk if it has advanced.
@@ -163,7 +170,7 @@ impl<M: Machine> Server<M> {
             fx.count(probes::CHUNKS_LOST.name, 1);
         }
         transfer.arrived = arrived;
-        if has_advanced {
+        if has_advanced && self.etcd.is_none() {
             self.send_chunk(from, fx);
         }
     }

@@ -3,6 +3,7 @@
 //!
 //! - A heartbeat carries no entries. Only a rejection causes a retransmission.
 //! - The leader announces a new commit index at once, because followers answer clients too.
+//! - A snapshot is one stream, which fails with its connection.
 //! - Once per minimum election timeout, the leader checks its quorum and aborts any transfer.
 //! - A server ignores a candidate from an older term, and any candidate while it has a leader.
 
@@ -97,13 +98,14 @@ impl<M: Machine> Server<M> {
         }
     }
 
-    /// Handles a rejection that shows a gap in the pipeline, and returns `false` for any other. All
-    /// messages after a gap are rejected, so only the first rejection counts.
+    /// Handles a rejection that shows a gap in the pipeline or the need for a snapshot, and returns
+    /// `false` for any other. All messages after a gap are rejected, so only the first one counts.
     fn retransmit(&mut self, to: NodeId, prev_index: u64, round: u64, fx: &mut Fx<'_, M>) -> bool {
         let (RoleState::Leader(leader), Some(library)) = (&mut self.role, &mut self.etcd) else {
             return false;
         };
-        if !leader.in_flight[to.index()].contains(&prev_index) {
+        let needs_snapshot = leader.next_to_send(to) <= self.log.base_index();
+        if !needs_snapshot && !leader.in_flight[to.index()].contains(&prev_index) {
             return false;
         }
         if round == 0 || library.retransmitted.get(&to).is_none_or(|last| round > *last) {
@@ -134,27 +136,21 @@ impl<M: Machine> Server<M> {
         }
         self.start_round(fx);
         for peer in self.replication_targets(me) {
-            if !self.send_position(peer, fx)
-                && let RoleState::Leader(leader) = &mut self.role
-            {
-                leader.in_flight[peer.index()].clear();
-                self.send_next_batch(peer, fx);
-            }
+            self.send_position(peer, fx);
         }
         self.after_broadcast();
         self.arm_heartbeat(fx);
     }
 
-    /// Sends an empty AppendEntries that follows those in flight. Returns `false` instead if the
-    /// follower needs a snapshot.
-    fn send_position(&self, to: NodeId, fx: &mut Fx<'_, M>) -> bool {
-        let prev_index = self.leading().map_or(0, |leader| leader.next_to_send(to) - 1);
-        let has_entry =
-            self.log.term_at(prev_index).is_some() && !self.outgoing_snapshots.contains_key(&to);
-        if has_entry {
-            self.send_append(to, prev_index, Entries::of(&[]), fx);
-        }
-        has_entry
+    /// Sends an empty AppendEntries that follows the entries or the snapshot in flight.
+    fn send_position(&self, to: NodeId, fx: &mut Fx<'_, M>) {
+        let sent = self.leading().map_or(0, |leader| leader.next_to_send(to) - 1);
+        self.send_append(to, sent.max(self.log.base_index()), Entries::of(&[]), fx);
+    }
+
+    /// Ends the snapshot transfers whose connection has failed (`ReportSnapshot`).
+    pub(in crate::raft) fn abort_snapshots(&mut self, is_connected: impl Fn(NodeId) -> bool) {
+        self.outgoing_snapshots.retain(|peer, _| is_connected(*peer));
     }
 
     /// Shortens the first election timeout, as if `ticks` had passed since the start.
