@@ -237,6 +237,8 @@ impl RoleInfo {
 /// | `extend("x-expected-by" = "rows_match")` | marks the expected result of one schedule; guided search omits it and this invariant |
 /// | `extend("x-search-sets" = { "pre_vote": true })` | guided search sets these siblings whenever [`Config::vary`] sets the key |
 /// | `extend("x-per-node" = true)` | warns if a count or a list exceeds the nodes of the first role |
+/// | `extend("x-role" = "client")` | on a top-level key: warns if it is overridden for a node of another role |
+/// | `extend("x-cluster-wide" = true)` | on a top-level key: rejects an override for a single node |
 pub trait Config:
     Serialize + DeserializeOwned + JsonSchema + Default + Clone + Debug + Send + Sync + 'static
 {

@@ -173,6 +173,11 @@ pub(crate) fn misplaced_node_parameter(
         .help(format!("move it to {inner}"))
 }
 
+pub(crate) fn cluster_wide_key(site: Site, key: &str, protocol: &str) -> Finding {
+    Finding::error(site, format!("`{key}` cannot differ between nodes"))
+        .help(format!("set it in [{protocol}]"))
+}
+
 pub(crate) fn duplicate_name(site: Site, name: &str) -> Finding {
     Finding::error(site, format!("`{name}` is listed twice")).help("remove one")
 }

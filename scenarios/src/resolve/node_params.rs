@@ -80,12 +80,30 @@ pub(super) fn apply_overrides(
                 .filter(|_| bounds::check(ctx, entry, &at, checked_cluster).is_some());
             if let (Some(own), Some(all)) = (&config, &common.config) {
                 review(ctx, &at, own, all, common, cluster);
+                check_scopes(ctx, entry, &at, cluster.nodes[id.index()].role);
             }
             complete = complete.filter(|()| config.is_some());
             cluster.nodes[id.index()].config = config;
         }
     }
     complete
+}
+
+/// Reports the keys of a node's table that are cluster-wide, or that only another role reads.
+fn check_scopes(ctx: &mut LoadContext<'_>, entry: &Entry, at: &Path, role: usize) {
+    let (tree, schema, roles) = (ctx.tree, crate::schema::of_config(entry), (entry.roles)());
+    for key in tree.at(at).and_then(Tree::table).into_iter().flat_map(|table| table.keys()) {
+        let (property, path) = (&schema["properties"][key], at.key(key));
+        if property["x-cluster-wide"] == true {
+            ctx.report(diagnose::cluster_wide_key(ctx.key_site(&path), key, entry.name));
+        }
+        let reader = roles.iter().find(|role| property["x-role"] == role.singular);
+        if let Some(reader) = reader.filter(|reader| reader.singular != roles[role].singular) {
+            let reason = format!("only {} use it", reader.plural);
+            let help = format!("set it in [{}], or for a {}", entry.name, reader.singular);
+            ctx.report(diagnose::without_effect(ctx.key_site(&path), &path, &reason, &help));
+        }
+    }
 }
 
 /// Reports the diagnostics for a node's parameters, except those already reported for the

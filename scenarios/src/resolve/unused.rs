@@ -122,9 +122,7 @@ fn warn_about_value_sizes(ctx: &mut LoadContext<'_>, entry: &Entry, plan: &Plan)
             || values.chain(tree.list().into_iter().flatten()).any(has_bandwidth)
     }
     let tree = ctx.tree;
-    let mut configs =
-        plan.nodes.iter().filter_map(|node| node.config.as_ref()).chain([&plan.config]);
-    let (key, reason, help) = if configs.any(|config| entry.value_size(config) > 0) {
+    let (key, reason, help) = if entry.value_size(&plan.config) > 0 {
         if has_bandwidth(tree) || tree.get("swarm").is_some() {
             return;
         }

@@ -22,11 +22,7 @@ pub(super) fn select(ctx: &mut LoadContext<'_>, entry: &Entry) -> Entry {
             for key in wrapper.keys.iter().chain([&wrapper.switch]) {
                 let paths = nodes.clone().map(|node| node.key(key));
                 for path in paths.filter(|path| tree.at(path).is_some()) {
-                    let error = Finding::error(
-                        ctx.key_site(&path),
-                        format!("`{key}` cannot differ between nodes"),
-                    );
-                    ctx.report(error.help(format!("set it in [{common}]")));
+                    ctx.report(diagnose::cluster_wide_key(ctx.key_site(&path), key, entry.name));
                 }
             }
             return wrapped;

@@ -3,6 +3,7 @@
 use rehearsal::sim::record::RunVerdict;
 
 use super::etcd_server::{case, summary, warns};
+use super::load;
 
 const PROTOCOLS: [&str; 4] = ["raft", "multi-paxos", "raft-log", "multi-paxos-log"];
 
@@ -37,6 +38,22 @@ fn a_value_crosses_two_links_and_one_disk() {
             [10, 4],
             "{protocol}"
         );
+    }
+}
+
+#[test]
+fn a_key_for_the_other_role_has_a_warning() {
+    for protocol in PROTOCOLS {
+        for (node, key, is_unused) in [
+            ("n1", "deadline", true),
+            ("client1", "deadline", false),
+            ("n1", "heartbeat", false),
+            ("client1", "heartbeat", true),
+        ] {
+            let loaded = load(&cluster(protocol), &[&format!("node.{node}.{protocol}.{key}=40ms")]);
+            let remarks = loaded.unwrap().remarks.to_string();
+            assert_eq!(remarks.contains("has no effect"), is_unused, "{node} {key}: {remarks}");
+        }
     }
 }
 

@@ -20,20 +20,25 @@ pub struct Config {
     /// duration, or a range sampled for each timeout. Default 150ms..300ms (the same as Raft, for
     /// comparison).
     #[schemars(transform = limits::period)]
+    #[schemars(extend("x-role" = "server"))]
     pub election_timeout: SpanRange,
     /// Interval between the leader's heartbeats. Should be well below the minimum election timeout.
     /// Default 50ms (the same as Raft).
     #[schemars(transform = limits::period)]
+    #[schemars(extend("x-role" = "server"))]
     pub heartbeat: Span,
     /// Maximum values per Accept message. At least 1. Default 64 (the same as Raft).
     #[schemars(range(min = 1))]
+    #[schemars(extend("x-role" = "server"))]
     pub max_batch: u32,
     /// Maximum slots that are proposed but not yet chosen; further requests wait. This is alpha in
     /// *Paxos Made Simple*, section 3, which gives no value. At least 1. Default 256.
     #[schemars(range(min = 1))]
+    #[schemars(extend("x-role" = "server"))]
     pub max_in_flight: u32,
     /// Number of slots after which a server compacts its log into a snapshot. Default 0: no
     /// snapshots.
+    #[schemars(extend("x-role" = "server"))]
     pub snapshot_after: u32,
     /// Phase 1 quorum: the number of promises that a ballot needs. From 1 to the number of servers.
     /// Default: a majority (Lamport 2001, section 2.2).
@@ -50,10 +55,12 @@ pub struct Config {
     /// Time that a client waits for a response before it tries the next server. Default 250ms (the
     /// same as Raft).
     #[schemars(transform = limits::period)]
+    #[schemars(extend("x-role" = "client"))]
     pub request_timeout: Span,
     /// Delay before a client retries when the server knows of no leader. Doubles with each retry,
     /// up to `request_timeout`. A positive duration, or a range sampled for each retry.
     /// Default 10ms..50ms (the same as Raft).
+    #[schemars(extend("x-role" = "client"))]
     pub redirect_backoff: SpanRange,
 }
 
@@ -81,15 +88,18 @@ pub(super) struct Settings {
     /// Whether requests wait and form a batch while `max_in_flight / max_batch` batches are in
     /// flight. Otherwise the leader proposes each request at once. Default true.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("x-role" = "server"))]
     pub(super) batching: Option<bool>,
     /// Time after which a client gives up on an operation, whose outcome is then unknown. It
     /// includes all retries. Default: none.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("x-shortest" = "1us"))]
+    #[schemars(extend("x-role" = "client"))]
     pub(super) deadline: Option<Span>,
     /// Size of each written value, such as "64KiB". Requests, log entries, reads and snapshots then
     /// use `network.bandwidth` and `disk.bandwidth`. At most 1GiB. Default: negligible.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("x-cluster-wide" = true))]
     pub(super) value_size: Option<Size>,
 }
 

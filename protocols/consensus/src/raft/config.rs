@@ -29,72 +29,89 @@ pub struct Config {
     /// elections. A range that is narrow relative to the round-trip time causes split votes.
     /// Default 150ms..300ms (Ongaro & Ousterhout 2014, Section 9.3).
     #[schemars(transform = limits::period)]
+    #[schemars(extend("x-role" = "server"))]
     pub election_timeout: SpanRange,
     /// Interval between the leader's heartbeats. Should be well below the minimum election timeout,
     /// so that one lost message does not trigger an election. Default 50ms (a third of the default
     /// minimum election timeout).
     #[schemars(transform = limits::period)]
+    #[schemars(extend("x-role" = "server"))]
     pub heartbeat: Span,
     /// Maximum entries per AppendEntries request. At least 1. Default 64, which fits in a few
     /// network packets.
     #[schemars(range(min = 1))]
+    #[schemars(extend("x-role" = "server"))]
     pub max_batch: u32,
     /// Maximum unacknowledged, non-empty AppendEntries requests per follower. With 1
     /// (stop-and-wait), batches grow with the load; higher values pipeline requests over
     /// high-latency links (thesis, 10.2.1). At least 1. Default 1.
     #[schemars(range(min = 1))]
+    #[schemars(extend("x-role" = "server"))]
     pub max_in_flight: u32,
     /// Enable fast log backtracking: a follower that rejects entries returns the conflicting term
     /// and its first index, and the leader skips that term. Default false: the leader backs up by
     /// one entry, or to the end of a shorter log. The paper doubts that this optimisation is needed
     /// (end of Section 5.3).
+    #[schemars(extend("x-role" = "server"))]
     pub conflict_hints: bool,
     /// Make a new leader append a no-op entry. Without it, entries from earlier terms stay
     /// uncommitted until the next write. Default true (Section 8).
+    #[schemars(extend("x-role" = "server"))]
     pub noop_at_term_start: bool,
     /// Enable the Pre-Vote extension: a server checks that it could win an election before it
     /// increments its term. A server that rejoins after a partition then does not disrupt the
     /// leader (thesis, 9.6). Default false.
+    #[schemars(extend("x-role" = "server"))]
     pub pre_vote: bool,
     /// Make a server ignore vote requests, and start no election, for the minimum election timeout
     /// after a leader contacts it (Section 6; thesis, 4.2.3). Default false.
+    #[schemars(extend("x-role" = "server"))]
     pub leader_stickiness: bool,
     /// Make a leader step down if no majority responds within the maximum election timeout
     /// (thesis, 6.2). Default false.
+    #[schemars(extend("x-role" = "server"))]
     pub check_quorum: bool,
     /// Method for serving read-only requests. Default "log" (Section 8).
+    #[schemars(extend("x-role" = "server"))]
     pub reads: Reads,
     /// Clock drift bound, in either direction, for `reads = "lease"`. A lease lasts the minimum
     /// election timeout divided by (1 + margin) / (1 - margin) (thesis, 6.4.1). 0ppm to 100000ppm.
     /// Default 10000ppm (1%, about 100 times the drift of a quartz clock).
     #[schemars(extend("x-requires" = { "reads": ["lease"] }))]
+    #[schemars(extend("x-role" = "server"))]
     pub lease_margin: Drift,
     /// Time that a client waits for a response before it tries the next server. Should exceed the
     /// commit latency: one round trip and two disk writes. Default 250ms (about one election, so
     /// that the retry finds the new leader).
     #[schemars(transform = limits::period)]
+    #[schemars(extend("x-role" = "client"))]
     pub request_timeout: Span,
     /// Delay before a client retries when the server knows of no leader. Doubles with each retry,
     /// up to `request_timeout`. A positive duration, or a range sampled for each retry.
     /// Default 10ms..50ms (a fraction of an election, with jitter to spread out retries).
+    #[schemars(extend("x-role" = "client"))]
     pub redirect_backoff: SpanRange,
     /// Number of applied entries after which a server takes a snapshot and compacts its log
     /// (Section 7). At least 1. Default: no snapshots.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
+    #[schemars(extend("x-role" = "server"))]
     pub snapshot_after: Option<u32>,
     /// Number of compacted entries kept in memory, so that a slightly lagging follower can catch up
     /// without a snapshot. 0 or more. Default: half of `snapshot_after` (etcd 3.6 takes a snapshot
     /// every 10000 entries and keeps 5000, `SnapshotCatchUpEntries`).
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("x-requires" = { "snapshot_after": true }))]
+    #[schemars(extend("x-role" = "server"))]
     pub snapshot_tail: Option<u32>,
     /// Maximum bytes of snapshot data per message. At least 1. Default 65536.
     #[schemars(range(min = 1))]
     #[schemars(extend("x-requires" = { "snapshot_after": true }))]
+    #[schemars(extend("x-role" = "server"))]
     pub snapshot_chunk: u32,
     /// Membership change algorithm. Default "joint".
     #[schemars(extend("x-requires" = { "plan": true }))]
+    #[schemars(extend("x-role" = "server"))]
     pub membership: MembershipChange,
     /// Number of voters in the initial configuration, starting with `n1`. The other servers stay
     /// empty and idle until a `plan` step adds them. At least 1. Default: all servers.
@@ -110,12 +127,14 @@ pub struct Config {
     /// a majority count as committed, so a server that lacks one must be unable to win an election.
     /// Default: empty logs.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(extend("x-role" = "server"))]
     pub initial_logs: InitialLogs,
     /// Scheduled membership changes and leadership transfers, in time order:
     /// `[{ at = "5s", members = ["n1", "n2", "n4"] }, { at = "8s", transfer = "n2" }]`. The first
     /// client submits each step to the leader, and retries until it completes or the next step is
     /// due. Default: none.
     #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schemars(extend("x-role" = "client"))]
     pub plan: Vec<Step>,
 }
 

@@ -21,10 +21,12 @@ pub(super) struct Settings {
     /// includes all retries. Default: none.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("x-shortest" = "1us"))]
+    #[schemars(extend("x-role" = "client"))]
     pub(super) deadline: Option<Span>,
     /// Size of each written value, such as "64KiB". Requests, log entries, reads and snapshots then
     /// use `network.bandwidth` and `disk.bandwidth`. At most 1GiB. Default: negligible.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("x-cluster-wide" = true))]
     pub(super) value_size: Option<Size>,
     /// Release of etcd whose timers, defaults, server and Go client to simulate. Other settings
     /// override its defaults. Default: none, which is the Raft paper's algorithm.
