@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
+use crate::load::load_derived;
 use crate::{Loaded, toml_text};
 
 /// Bounds on each execution of `rehearsal explore --strategy exhaustive`, summed over all nodes. Other
@@ -45,9 +46,8 @@ const APPLIED: &str =
 /// Settings for timing and probabilities. The model checker ignores their values and explores every
 /// outcome within its bounds.
 const ABSTRACTED: &str = "duration heal ends_on supervisor topology disk.sync_latency disk.damage \
-    disk.bandwidth \
-    processor.step processor.cost processor.cores processor.cold_start processor.exit_time \
-    network.latency network.loss network.duplicate \
+    disk.bandwidth processor.step processor.cost processor.cores processor.cold_start \
+    processor.exit_time network.latency network.loss network.duplicate \
     network.corrupt network.burst network.bandwidth network.queue network.sharing network.link \
     workload.rate workload.arrivals workload.pattern workload.recorded workload.think workload.users \
     workload.keys workload.hot workload.start workload.stop";
@@ -100,6 +100,34 @@ impl Settings {
         } else if !is_in(APPLIED) && !is_off {
             self.unsupported.push(format!("{prefix}{key}"));
         }
+    }
+}
+
+/// A scenario without its [wrapper](rehearsal_sim::extension::Wrapper), whose connections the model
+/// checker does not cover. Not a stable API.
+#[doc(hidden)]
+pub struct Unwrapped {
+    pub loaded: Loaded,
+    /// The key that was set to `false`.
+    pub switch: String,
+    /// The keys that are set, and that only the wrapper reads.
+    pub ignored: Vec<String>,
+}
+
+impl Unwrapped {
+    /// Returns `None` if the scenario has no wrapper.
+    pub fn of(wrapped: &Loaded) -> Option<Unwrapped> {
+        let Loaded { entry, plan, catalog, .. } = wrapped;
+        let wrapper =
+            entry.selected_wrapper(&plan.config).filter(|_| entry.explorer().is_none())?;
+        let mut whole = wrapped.whole.as_object()?.clone();
+        let table = whole.get_mut(entry.name)?.as_object_mut()?;
+        table.insert(wrapper.switch.to_owned(), false.into());
+        let path = |key: &str| format!("{}.{key}", entry.name);
+        let ignored = wrapper.keys.iter().filter(|key| table.remove(**key).is_some());
+        let ignored = ignored.map(|key| path(key)).collect();
+        let loaded = load_derived(&toml_text::document(&whole), &plan.scenario, catalog).ok()?;
+        Some(Unwrapped { loaded, switch: path(wrapper.switch), ignored })
     }
 }
 

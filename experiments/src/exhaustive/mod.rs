@@ -9,7 +9,7 @@ mod search;
 
 use std::fmt;
 
-use rehearsal_scenarios::exhaustive::Settings;
+use rehearsal_scenarios::exhaustive::{Settings, Unwrapped};
 use rehearsal_scenarios::{Loaded, Request, load_text};
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::{Expect, Plan, RunOptions};
@@ -108,10 +108,25 @@ pub fn check(scenario: &str, catalog: &[Entry]) -> ModelCheckReport {
 /// # Errors
 /// See [`Error`]. A violation is not an error.
 pub fn explore(loaded: &Loaded, options: &Options) -> Result<ModelCheckReport, Error> {
+    let Some(Unwrapped { loaded, switch, ignored }) = Unwrapped::of(loaded) else {
+        return explore_model(loaded, options, Vec::new());
+    };
+    let mut report = explore_model(&loaded, options, ignored)?;
+    report.abstractions.push(format!("connections: not modelled, so `{switch}` is off"));
+    Ok(report)
+}
+
+/// `ignored` lists the keys that were removed from the scenario.
+fn explore_model(
+    loaded: &Loaded,
+    options: &Options,
+    ignored: Vec<String>,
+) -> Result<ModelCheckReport, Error> {
     let (plan, protocol) = (&loaded.plan, loaded.entry.name);
     let explorer = loaded.entry.explorer().ok_or(Error::NotExplorable(protocol))?;
     let options = Options { max_memory: options.max_memory.min(256 << 30), ..options.clone() };
     let mut settings = Settings::of(loaded);
+    settings.unsupported.extend(ignored);
     let mut model = explorer(plan, settings.bounds, options.check_budget);
     if model.uses_connections() {
         return Err(Error::Connections);

@@ -42,16 +42,7 @@ fn size(text: &str) -> Result<u64, String> {
 pub(super) fn main(catalog: &[Entry], args: &super::Args) -> Result<Exit, Failure> {
     let mut scenario = args.scenario.clone();
     scenario.set.extend(args.seed.map(|seed| format!("seed={seed}")));
-    let mut loaded = scenario.load(catalog)?;
-    let wrapper = loaded.entry.selected_wrapper(&loaded.plan.config);
-    if let Some(wrapper) = wrapper.filter(|_| loaded.entry.explorer().is_none()) {
-        let off = format!("{}.{}=false", loaded.entry.name, wrapper.switch);
-        console::err(&format!(
-            "warning: exhaustive search cannot model connections, so it sets {off}\n"
-        ));
-        scenario.set.push(off);
-        loaded = scenario.load(catalog)?;
-    }
+    let loaded = scenario.load(catalog)?;
     let shelf = ResultsDir::new(&args.out, &loaded.name)?;
     let mut limits = Options::default();
     limits.jobs = args.jobs.map_or(limits.jobs, usize::from);

@@ -1,6 +1,7 @@
 //! etcd's server and client. `recordings.rs` compares them with the product.
 
 use rehearsal::consensus::RAFT;
+use rehearsal::exhaustive::{Options, explore};
 use rehearsal::sim::plan::RunOptions;
 use rehearsal::sim::record::{RunSummary, RunVerdict};
 
@@ -72,6 +73,34 @@ fn a_wiped_follower_exits() {
 }
 
 #[test]
+fn a_distant_follower_catches_up_from_one_snapshot() {
+    // The snapshot has over 30 chunks, and the leader takes a new one every five round trips.
+    let head = summary(
+        CLUSTER,
+        &[
+            "network={ latency='50ms', bandwidth='5MB/s' }",
+            "raft.snapshot_after=10",
+            "raft.value_size=50kB",
+            "workload.keys=100",
+            "fault=[{ at='4s', kill='n3', restart_after='3s' }, { at='10s', kill='n2' }]",
+        ],
+    );
+    assert_eq!(head.metrics["snapshots_installed"], 1);
+    assert!(head.metrics["unavailable_ns"] < 500_000_000);
+}
+
+#[test]
+fn exhaustive_search_leaves_out_the_server_and_says_so() {
+    let text = "protocol = 'raft'\nduration = '1s'\ncluster = { servers = 1, clients = 0 }\n\
+        raft.profile = 'etcd-3.4'\nexhaustive.crashes = 0";
+    let search = |set: &[&str]| explore(&load(text, set).unwrap(), &Options::default()).unwrap();
+    let report = search(&[]).to_string();
+    assert!(report.contains("`raft.etcd_server` is off"), "{report}");
+    let report = search(&["raft.serializable_reads=true"]).to_string();
+    assert!(report.contains("`raft.serializable_reads` is not modelled"), "{report}");
+}
+
+#[test]
 fn only_serializable_reads_are_stale() {
     for (serializable, verdict) in [(false, RunVerdict::Pass), (true, RunVerdict::Fail)] {
         let set = [
@@ -130,6 +159,7 @@ fn a_wiped_member_can_be_removed_and_added_again() {
 fn impossible_settings_are_refused() {
     for (set, expected) in [
         (&["node.client1.raft.serializable_reads=true"][..], "cannot differ between nodes"),
+        (&["node.n2.raft.value_size=1kB"], "cannot differ between nodes"),
         (&["raft.learners=['n1']"], "n1 cannot be a learner"),
         (&["raft.learners=['n3']", "raft.plan[0].transfer=n3"], "names only `learners`"),
         (&["raft.deadline=0s"], "greater than zero"),
