@@ -180,10 +180,18 @@ fn answer(name: &str, curve: &Curve, unit: &str) -> String {
                 "no processor, link, disk or task, but a limit of the protocol such as a window, \
                  a lock or admission control",
             );
+            let collapse = curve.collapse().map(|beyond| {
+                format!(
+                    ". At a load of {highest}, the throughput collapses to {}. The usual cause is \
+                     a timeout that expires in a queue, so that work is repeated or discarded",
+                    rate(beyond.throughput())
+                )
+            });
             format!(
-                "the capacity is {}{}. The bottleneck is {cause}",
+                "the capacity is {}{}. The bottleneck is {cause}{}",
                 rate(*capacity),
-                knee.unwrap_or_default()
+                knee.unwrap_or_default(),
+                collapse.unwrap_or_default()
             )
         }
         Limit::NotReached(Some((resource, busy))) => format!(
@@ -258,6 +266,7 @@ fn curve_json(curve: &Curve, line: &Line) -> Value {
     json!({
         "name": line.name, "answer": line.answer, "capacity_per_s": capacity,
         "knee_per_s": curve.knee(), "bottleneck": bottleneck, "violation": violation,
+        "collapses": curve.collapse().is_some(),
         "samples": Vec::from_iter(line.rows.iter().map(sample)),
     })
 }

@@ -143,6 +143,18 @@ fn a_saturated_link_is_named() {
 
 #[test]
 #[ignore = "full tier"]
+fn a_collapse_is_reported_with_the_link_that_causes_it() {
+    let text = "protocol = 'raft'\nduration = '2s'\ncluster = { servers = 3, clients = 4 }\n\
+        raft.value_size = '1MB'\nnetwork.bandwidth = '50MB/s'\n\
+        workload = { rate = '20/s', mix.put = 1 }";
+    let curve = &curves(text, "--seeds 1", 0)[0];
+    let cause = curve["bottleneck"].as_str().unwrap();
+    assert!(curve["collapses"] == true && !cause.contains("client"), "{}", curve["answer"]);
+    assert_eq!(curves(JOB, "--seeds 1", 0)[0]["collapses"], false);
+}
+
+#[test]
+#[ignore = "full tier"]
 fn a_job_without_a_cost_is_not_pushed_to_high_rates() {
     let dir = TestDir::new();
     dir.run_line("new pipeline --out a.toml").exits(0);

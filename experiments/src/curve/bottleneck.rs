@@ -31,6 +31,14 @@ pub(super) fn dominant(runs: &[SteadyState]) -> Option<String> {
     Some(format!("{names} ({}% busy), together with a limit of the protocol", load / 10))
 }
 
+/// The processors, links and tasks that are busiest at the highest sustained load, if they are busy
+/// for most of the time, or if a higher load saturates any.
+pub(super) fn at_capacity(runs: &[SteadyState], beyond: &[SteadyState]) -> Option<String> {
+    let saturates = busiest(beyond).is_some_and(|(_, load)| load >= SATURATED);
+    let (names, load) = busiest(runs).filter(|(_, load)| saturates || *load >= DOMINANT)?;
+    Some(format!("{names} ({}% busy at the capacity)", load / 10))
+}
+
 /// The busiest processors, links and tasks, with their utilisation in thousandths.
 pub(super) fn busiest(runs: &[SteadyState]) -> Option<(String, u64)> {
     select(runs, &PROPORTIONAL, |most| most * 9 / 10)

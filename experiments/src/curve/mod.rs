@@ -28,6 +28,8 @@ const MAX_JOB_EVENTS: u64 = 500_000;
 const MAX_SHORTFALL: f64 = 0.01;
 /// A shortfall that chance does not explain, at which the load is not raised further.
 const CLEAR_SHORTFALL: f64 = 0.1;
+/// Throughput has collapsed if overload lowers it to this share of the capacity.
+const COLLAPSE: f64 = 0.8;
 /// The ratio between a sustained and an excessive load at which bisection ends.
 const RESOLUTION: f64 = 1.025;
 /// The loads of a finished curve, as shares of the highest sustained one.
@@ -100,6 +102,12 @@ impl Curve {
         let mut fast = sustained().filter(|it| it.latency().is_some_and(|own| own / 2 <= lowest));
         fast.next_back().map(Sample::throughput)
     }
+
+    /// The sample above the capacity, if its throughput is far below the capacity.
+    pub fn collapse(&self) -> Option<&Sample> {
+        let Limit::Saturated { capacity, .. } = self.limit else { return None };
+        self.samples.last().filter(|beyond| beyond.throughput() < COLLAPSE * capacity)
+    }
 }
 
 /// Measures the curve of one scenario. Each finished run is reported to `indicator`.
@@ -161,11 +169,17 @@ impl Search<'_> {
         }
         let samples = SHARES.iter().map(|share| self.sample(sustained * share));
         let mut samples = samples.collect::<Result<Vec<_>, _>>()?;
-        let beyond = self.sample(sustained * 1.1)?;
-        let bottleneck = self.bottleneck(&beyond, &last)?;
-        let limit = Limit::Saturated { capacity: self.sample(sustained)?.throughput(), bottleneck };
+        let (full, beyond) = (self.sample(sustained)?, self.sample(sustained * 1.1)?);
+        let capacity = full.throughput();
+        // After a collapse, retries also fill the resources that did not cause it.
+        let has_collapsed = beyond.throughput() < COLLAPSE * capacity;
+        let cause = bottleneck::at_capacity(&full.runs, &beyond.runs);
+        let bottleneck = match cause.filter(|_| has_collapsed) {
+            None => self.bottleneck(&beyond, &last)?,
+            found => found,
+        };
         samples.push(beyond);
-        Ok(Curve { samples, limit })
+        Ok(Curve { samples, limit: Limit::Saturated { capacity, bottleneck } })
     }
 
     /// Looks for a queue or a limit of the protocol, with one seed and in large steps. If there is
