@@ -109,6 +109,17 @@ fn an_expired_checkpoint_stops_uploading_and_is_no_base() {
 }
 
 #[test]
+fn a_restart_loop_has_no_restore_time() {
+    let dir = TestDir::new();
+    dir.write("job.toml", JOB.replace("'plain'", "'transactional'"));
+    let line = "run job.toml --json --no-trace --set dataflow.checkpointing.timeout=4s";
+    let output = dir.run_line(line).json();
+    assert!(output["metrics"]["failures"].as_u64() > Some(1));
+    let recovery = &output["work"]["recovery"];
+    assert!(recovery["detected_ns"].is_u64() && recovery["restored_ns"].is_null(), "{recovery}");
+}
+
+#[test]
 fn a_queued_checkpoint_builds_on_the_one_that_it_waited_for() {
     // The last one starts at 54 s.
     run(&[INCREMENTAL, "dataflow.checkpointing.interval=6s"])
@@ -147,6 +158,7 @@ fn invalid_settings_name_their_cause() {
         ("store_bandwidth = '1GB/s'", "", "requires `store_bandwidth`"),
         ("1GB/s", "0B/s", "between 1bit/s and 1TB/s"),
         ("10GB", "1001TB", "too large"),
+        ("checkpointing.interval = '20s'", "execution = 'batch'", "does not apply to a batch job"),
         ("50MB/s", "50MB", "unknown unit"),
     ] {
         dir.write("job.toml", JOB.replace(from, to));

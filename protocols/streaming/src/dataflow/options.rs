@@ -11,6 +11,7 @@ use rehearsal_sim::time::Span;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::config::Execution;
 use super::job::{Operator, Sink, Source};
 use super::{Config, Fx, Role};
 
@@ -79,7 +80,7 @@ pub(super) struct TaskOptions {
     /// transfer that many bytes, which are never allocated. Default 0B.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("x-requires" = {
-        "/dataflow.checkpointing.interval": true, "/dataflow.execution": ["micro_batch", "batch"]
+        "/dataflow.checkpointing.interval": true, "/dataflow.execution": ["micro_batch"]
     }))]
     state_size: Option<Size>,
     /// Rate at which that state changes, which sets the size of incremental checkpoints. Default:
@@ -191,6 +192,11 @@ impl Options {
                 (bytes, _) if bytes > MAX_STATE_BYTES => {
                     (true, "`state_size` is too large", "use at most 1000TB")
                 }
+                (1.., _) if config.execution == Execution::Batch => (
+                    true,
+                    "`state_size` does not apply to a batch job, which checkpoints no state",
+                    "remove the key, or use `micro_batch`",
+                ),
                 (1.., _) if self.store_bandwidth.is_none() => {
                     (true, "`state_size` requires `store_bandwidth`", example)
                 }

@@ -78,7 +78,10 @@ impl MeasuredOutput {
         }
         if self.is_behind(log) {
             let last = all.into_iter().max_by_key(|one| one.failed_ns)?;
-            let restored_ns = last.restored_ns.filter(|_| self.job != Some(JobStatus::Failed));
+            // In a series of restarts, the time until the last one is no restore time.
+            let is_only_restart = log.restarts.last().map(|(at, _)| at.0) == last.detected_ns;
+            let is_restored = is_only_restart && self.job != Some(JobStatus::Failed);
+            let restored_ns = last.restored_ns.filter(|_| is_restored);
             return Some(Recovery { restored_ns, caught_up_ns: None, ..last });
         }
         all.into_iter().filter(|one| one.caught_up_ns.is_some()).max_by_key(Recovery::total_ns)
