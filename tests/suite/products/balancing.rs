@@ -184,7 +184,8 @@ fn nginx_retries_a_post_that_never_connected() {
     assert_eq!((head.operations.ok, head.metrics["unsafe_retries"]), (30, 0));
     assert!(head.metrics["retries"] > 0);
     // With this seed, a retry follows a connect timeout that counts as a 504.
-    let head = run(&bundled("load-balancing/swarm-http", &[])[0], 381).head;
+    let set = ["load-balancing.service_time=1ms..100ms".to_owned()];
+    let head = run(&bundled("load-balancing/swarm-http", &set)[0], 381).head;
     assert_eq!(head.metrics["unsafe_retries"], 0);
 }
 
