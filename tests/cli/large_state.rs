@@ -109,6 +109,24 @@ fn an_expired_checkpoint_stops_uploading_and_is_no_base() {
 }
 
 #[test]
+fn an_unfinished_transfer_satisfies_no_upper_bound() {
+    let dir = TestDir::new();
+    dir.write("job.toml", JOB);
+    for (kind, setting, ends) in
+        [("checkpoint", INCREMENTAL, ["8s", "55s"]), ("restore", EXCEPTION, ["21s", "55s"])]
+    {
+        let [early, late] = ends.map(|end| {
+            let flags = format!("--set duration={end} --set {setting}");
+            let bound = format!("--set expect=[{{metric.{kind}_ms_max.max=60000}}]");
+            dir.run_line(&format!("run job.toml --no-trace {flags} {bound}")).out
+        });
+        let reason = format!("the longest {kind} did not finish");
+        assert!(early.starts_with("INCONCLUSIVE") && early.contains(&reason), "{early}");
+        assert!(late.starts_with("PASS") && !late.contains(&reason), "{late}");
+    }
+}
+
+#[test]
 fn a_restart_loop_has_no_restore_time() {
     let dir = TestDir::new();
     dir.write("job.toml", JOB.replace("'plain'", "'transactional'"));

@@ -2,6 +2,7 @@
 //! against which its output was checked.
 
 use rehearsal_sim::assessment::{Assessment, JobStatus};
+use rehearsal_sim::record::WarningKind;
 use rehearsal_sim::time::Span;
 
 use super::graph::{Action, Graph, Log, Vertex};
@@ -18,13 +19,7 @@ const COMPARED: [&str; 5] =
 pub(super) fn assess(config: &Config, run: &mut Assessment) {
     run.accepts_any_reply();
     let graph = config.graph(0);
-    let status = if run.metric("jobs_judged") > 0 {
-        JobStatus::Finished
-    } else if run.metric("jobs_failed") > 0 {
-        JobStatus::Failed
-    } else {
-        JobStatus::Unfinished
-    };
+    let status = job_status(run);
     let is_unbounded = status == JobStatus::Unfinished && graph.operators.iter().any(is_endless);
     if !is_unbounded {
         report_job(config, status, run);
@@ -52,6 +47,7 @@ pub(super) fn assess(config: &Config, run: &mut Assessment) {
         run.unchecked(&["latency_p50_ns", "latency_p99_ns"], "no latency was measured");
     }
     warn_of_restart_loop(run);
+    report_unfinished(run);
     if status != JobStatus::Finished {
         warn_of_obstacles(run);
     }
@@ -86,6 +82,16 @@ pub(super) fn assess(config: &Config, run: &mut Assessment) {
         run.warn(&format!("checked for {guarantee}"));
         run.warn_metric("overcounted", "overcounted");
         run.warn_metric("results_repeated", "duplicate results");
+    }
+}
+
+fn job_status(run: &Assessment) -> JobStatus {
+    if run.metric("jobs_judged") > 0 {
+        JobStatus::Finished
+    } else if run.metric("jobs_failed") > 0 {
+        JobStatus::Failed
+    } else {
+        JobStatus::Unfinished
     }
 }
 
@@ -148,6 +154,25 @@ fn unread_age(graph: &Graph, read: u64, now: Span) -> Span {
         total
     };
     Span(now.0 - first_below(now.0, &|time| written_by(time) > read))
+}
+
+/// Marks the longest restore and checkpoint as lower bounds if they did not finish. Most runs end
+/// during some checkpoint, so that one counts only if it is clearly the longest.
+fn report_unfinished(run: &mut Assessment) {
+    let usual_checkpoint = run.metric("ended_checkpoint_ms_max").saturating_mul(2).max(1000);
+    for (metric, usual, reason) in [
+        (
+            "restore_ms_max",
+            run.metric("ended_restore_ms_max"),
+            "the longest restore did not finish",
+        ),
+        ("checkpoint_ms_max", usual_checkpoint, "the longest checkpoint did not finish"),
+    ] {
+        if run.metric(metric) > usual {
+            run.lower_bound(&[metric], reason);
+            run.warn_as(WarningKind::Fault, reason);
+        }
+    }
 }
 
 /// Names what may have kept a job from finishing.

@@ -171,7 +171,7 @@ impl Coordinator {
         fx.emit_synced(Event::Complete { checkpoint, exactly, tasks });
         fx.count("checkpoints", 1);
         self.restarted.clear();
-        fx.gauge("checkpoint_ms", (duration.0 / 1_000_000).cast_signed());
+        report_duration(duration, fx);
         for worker in fx.all(Role::Worker) {
             fx.send_synced(worker, Message::Complete(cut.clone()));
         }
@@ -523,11 +523,18 @@ impl Checkpoints {
     fn remove(&mut self, checkpoint: u64, outcome: &'static str, fx: &mut Fx<'_>) -> Option<Cut> {
         let pending = self.pending.remove(&checkpoint)?;
         fx.stage(&checkpoint_label(checkpoint), outcome);
-        fx.gauge("checkpoint_ms", (fx.now().since(pending.since).0 / 1_000_000).cast_signed());
+        report_duration(fx.now().since(pending.since), fx);
         fx.disarm(Timer::Expire(checkpoint));
         if !pending.sizes.is_empty() && !pending.missing.is_empty() {
             fx.broadcast(Role::Worker, Message::Forget(checkpoint));
         }
         Some(pending.cut)
+    }
+}
+
+/// Reports the duration of a checkpoint that has completed or was aborted.
+fn report_duration(duration: Span, fx: &mut Fx<'_>) {
+    for gauge in ["checkpoint_ms", "ended_checkpoint_ms"] {
+        fx.gauge(gauge, (duration.0 / 1_000_000).cast_signed());
     }
 }

@@ -104,12 +104,16 @@ impl Worker {
     /// declared state.
     pub(super) fn fetch(&self, fx: &mut Fx<'_>) {
         for (id, restore) in &self.fetching {
-            if let Some(start) = restore.download_start {
-                fx.gauge("restore_ms", ((fx.elapsed() - start).0 / 1_000_000).cast_signed());
-            }
+            let report_duration = |gauge, fx: &mut Fx<'_>| {
+                if let Some(start) = restore.download_start {
+                    fx.gauge(gauge, ((fx.elapsed() - start).0 / 1_000_000).cast_signed());
+                }
+            };
+            report_duration("restore_ms", fx);
             if self.transfers.is_active(*id, Purpose::Restore) {
                 continue;
             }
+            report_duration("ended_restore_ms", fx);
             let missing = restore.snapshots.iter().filter(|(_, snapshot)| snapshot.is_none());
             for (task, _) in missing {
                 let store = node_for(Role::Store, *task, fx);
