@@ -149,6 +149,16 @@ fn hedging_shortens_the_tail_only_with_independent_demands() {
 }
 
 #[test]
+fn a_bound_on_active_checks_does_not_hold_while_passive_ones_eject() {
+    let set = ["load-balancing.profile=nginx-1.22", "expect=[{metric.marked_down.max=0}]"];
+    let head = with_faults("{ at = '1ms', kill = 'n1' }", &set);
+    assert_eq!(head.expectations[0].holds, None);
+    let figures = Vec::from_iter(head.key_figures().into_iter().map(|figure| figure.metric));
+    assert_eq!(figures.last().unwrap(), "put_aside");
+    assert!(!figures.contains(&"downs".to_owned()), "{figures:?}");
+}
+
+#[test]
 fn only_http_checks_mark_overloaded_backends_down() {
     let text = include_str!("../../cases/products/overloaded-checks.toml");
     assert_eq!(traced(text, &[]).head.metrics["downs"], 0);

@@ -223,6 +223,7 @@ impl Protocol for LoadBalancing {
         ("client_timeouts", "client timeouts"),
         ("backend_requests_max", "most requests at a backend"),
         ("downs", "backends marked down"),
+        ("put_aside", "passive ejections"),
     ];
     const PROBES: &'static [Probe] = &[];
     const IS_CONNECTED: bool = true;
@@ -316,6 +317,11 @@ impl Protocol for LoadBalancing {
     fn assess(config: &Self::Config, run: &mut Assessment) {
         run.scheduled("deployments", config.deploy.iter().map(|deploy| deploy.begin));
         run.warn_fault_metric("unsafe_retries", "retries of requests that must not be repeated");
+        if config.checks.is_none() && run.metric("downs") == 0 && run.metric("put_aside") > 0 {
+            let reason =
+                "there are no active `checks`; the metric for `max_fails` is `passive_ejections`";
+            run.unchecked(&["downs", "ups"], reason);
+        }
         run.accepts_any_reply();
     }
 
