@@ -61,6 +61,7 @@ fn haproxy_directives_are_translated_or_listed() {
         ("option redispatch\nno option redispatch", "redispatch = false"),
         ("retry-on 500 503 response-timeout", "retry_on = [\"response-timeout\", \"http_503\"]"),
         ("http-request disable-l7-retry if METH_POST", "retry_non_idempotent = false"),
+        ("retry-on all-retryable-errors\nhttp-request disable-l7-retry", "on = [\"conn-failure\"]"),
         ("option httpchk\ndefault-server check port 9", "http_checks = false|another port"),
         ("option httpchk\ntimeout check 7s\ndefault-server check", "timeout = \"7s\", fall"),
         ("timeout check 7s\ndefault-server check", "timeout = \"2s\", fall"),
@@ -97,6 +98,8 @@ fn nginx_directives_are_translated_or_listed() {
             "location = / { proxy_pass http://app; } location ^~ /",
             "\ntimeout = \"2s\"",
         ),
+        ("listen", "error_page 502 = @other; listen", "`error_page` is not modelled"),
+        ("events", "events { worker_connections 8; } events", "`worker_connections` is not"),
         ("events", "worker_processes auto; events", "each worker"),
     ] {
         assert_has(&import(&NGINX.replace(old, new), "").exits(0).out, expected);

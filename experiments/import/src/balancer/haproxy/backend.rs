@@ -68,6 +68,9 @@ impl<'a> Backend<'a> {
             | ["http-request", "disable-l7-retry", "unless", "METH_GET"] => {
                 pool.set("retry_non_idempotent", false);
             }
+            ["http-request", name @ "disable-l7-retry"] => {
+                self.last.insert(name, line);
+            }
             ["option", kind, ..] if kind.ends_with("chk") || kind.ends_with("-check") => {
                 self.last.insert("check", line);
                 return Ok(kind == "httpchk");
@@ -168,7 +171,10 @@ impl<'a> Backend<'a> {
             line.words.iter().any(|word| word == name || word == "all-retryable-errors")
         };
         let known = ["conn-failure", "empty-response", "response-timeout", "http_503"];
-        let conditions = known.into_iter().filter(|name| has(name.trim_start_matches("http_")));
+        let is_enabled =
+            |name: &&str| *name == "conn-failure" || !self.last.contains_key("disable-l7-retry");
+        let conditions = known.into_iter().filter(is_enabled);
+        let conditions = conditions.filter(|name| has(name.trim_start_matches("http_")));
         self.pool.set("retry_on", format!("{:?}", Vec::from_iter(conditions)));
         let keywords = "retry-on none conn-failure empty-response response-timeout junk-response \
             0rtt-rejected all-retryable-errors";

@@ -21,6 +21,7 @@ const MODULE_UNMODELLED: &Unmodelled = &[
 const UNMODELLED: &Unmodelled = &[
     ("limit_req limit_conn limit_rate", "rate limiting"),
     ("mirror auth_request", "subrequests"),
+    ("error_page", "a fallback to a named location"),
     ("health_check", "set `checks` and `http_checks` to approximate it"),
     ("access_by_lua_block access_by_lua_file rewrite_by_lua_block rewrite_by_lua_file", "scripts"),
 ];
@@ -97,16 +98,15 @@ fn check_spelling(block: &[Directive]) -> Result<(), Failure> {
 
 fn enter<'a>(outer: &Scope<'a>, block: &'a [Directive]) -> Scope<'a> {
     let lists = |table: &Unmodelled, name: &str| table.iter().any(|(list, _)| is_in(name, list));
-    let is_relevant = |name: &str| match name.split_once('_') {
+    let is_relevant = |line: &Directive| match line.word(0).split_once('_') {
+        Some(("error", "page")) => line.words.last().is_some_and(|page| page.starts_with('@')),
         Some((module, rest)) if is_in(module, MODULES) => {
             is_in(rest, MODELLED) || lists(MODULE_UNMODELLED, rest)
         }
-        _ => lists(UNMODELLED, name),
+        _ => lists(UNMODELLED, line.word(0)),
     };
     let mut scope = outer.clone();
-    scope.extend(
-        block.iter().map(|line| (line.word(0), line)).filter(|(name, _)| is_relevant(name)),
-    );
+    scope.extend(block.iter().filter(|line| is_relevant(line)).map(|line| (line.word(0), line)));
     scope
 }
 

@@ -42,5 +42,14 @@ pub(super) fn read(main: &File, wanted: Option<&str>, files: &mut Files) -> Resu
             "without `zone`, each worker balances alone: set `cluster.balancers` to their number";
         pool.notes.add(&workers.site, note);
     }
+    let events = top.iter().filter(|block| block.word(0) == "events");
+    for line in events.flat_map(|block| &block.children) {
+        // A limit at or above nginx's default is in nearly every file, and is rarely reached.
+        if line.word(0) == "worker_connections" && line.word(1).parse().is_ok_and(|n: u32| n < 512)
+        {
+            let note = "`worker_connections` is not modelled (each request in progress uses two)";
+            pool.notes.add(&line.site, note);
+        }
+    }
     Ok(pool)
 }
