@@ -169,3 +169,18 @@ fn impossible_settings_are_refused() {
         assert!(error.contains(expected), "{error}");
     }
 }
+
+#[test]
+fn settings_that_differ_from_any_real_cluster_have_a_warning() {
+    let warnings = |set: &[&str]| load(CLUSTER, set).unwrap().remarks.to_string();
+    for (set, expected) in [
+        (&["raft.heartbeat=201ms"][..], "less than five heartbeat intervals"),
+        (&["raft.election_timeout=1s..5s"], "twice that"),
+        (&["raft.learners=['n3']", "raft.initial_members=2"], "n3 is never a member"),
+    ] {
+        assert!(warnings(set).contains(expected), "{}", warnings(set));
+    }
+    assert_eq!(warnings(&["raft.heartbeat=200ms", "raft.learners=['n3']"]), "");
+    let error = load(CLUSTER, &["raft.profile=etcd-3.5"]).unwrap_err();
+    assert!(error.contains("use \"etcd-3.7\""), "{error}");
+}

@@ -23,6 +23,10 @@ use crate::raft::settings::Settings;
 /// Ongaro's dissertation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
+#[schemars(extend("x-unsupported" = {
+    "etcd-3.5": "has no profile: use \"etcd-3.7\", which has the same default for Pre-Vote",
+    "etcd-3.6": "has no profile: use \"etcd-3.7\", which has the same default for Pre-Vote",
+}))]
 pub struct Config {
     /// Time without contact from a leader before a server starts an election. A duration, or a
     /// range sampled for each timeout. Short timeouts speed up failover but cause unnecessary

@@ -57,6 +57,7 @@ pub(super) struct Settings {
     pub(super) strict_reconfig_check: Option<bool>,
 }
 
+const ELECTION_TIMEOUT_HELP: &str = "etcd's --election-timeout=1000 corresponds to \"1s..2s\"";
 const SERVER_KEYS: [&str; 5] =
     ["endpoints", "serializable_reads", "learners", "join_as", "strict_reconfig_check"];
 
@@ -108,6 +109,35 @@ impl Settings {
         step.is_well_formed() && named.all(|name| self.never_votes(name.node()))
     }
 
+    fn review_learners(
+        &self,
+        config: &Config,
+        report: &mut impl FnMut(bool, &'static str, String, &str),
+    ) {
+        if self.never_votes(NodeId(0)) {
+            report(
+                true,
+                "learners",
+                "n1 cannot be a learner".into(),
+                "name the last servers instead",
+            );
+        }
+        if let Some(index) = config.plan.iter().position(|step| self.lacks_voter(step)) {
+            let message = format!("step {} of the plan names only `learners`", index + 1);
+            report(true, "plan", message, "a learner can neither lead nor form a cluster");
+        }
+        let planned = || config.plan.iter().flat_map(|step| step.members.iter().flatten());
+        let never_joins = |name: &&ServerName| {
+            config.initial_members.is_some_and(|count| name.node().0 >= count)
+                && planned().all(|member| member.node() != name.node())
+        };
+        if let Some(name) = self.learners.iter().flatten().find(never_joins) {
+            let help =
+                "count it in `initial_members`, or list it in the `members` of a `plan` step";
+            report(false, "learners", format!("the learner {name} is never a member"), help);
+        }
+    }
+
     /// Reports the settings that need etcd's server, or that it cannot follow.
     fn review_server(
         &self,
@@ -133,17 +163,15 @@ impl Settings {
             }
             return;
         }
-        if self.never_votes(NodeId(0)) {
-            report(
-                true,
-                "learners",
-                "n1 cannot be a learner".into(),
-                "name the last servers instead",
-            );
+        self.review_learners(config, report);
+        let SpanRange { lo, hi } = config.election_timeout;
+        if config.heartbeat.0 > lo.0 / 5 {
+            let message = "etcd refuses an election timeout of less than five heartbeat intervals";
+            report(false, "heartbeat", message.into(), "shorten it, or raise `election_timeout`");
         }
-        if let Some(index) = config.plan.iter().position(|step| self.lacks_voter(step)) {
-            let message = format!("step {} of the plan names only `learners`", index + 1);
-            report(true, "plan", message, "a learner can neither lead nor form a cluster");
+        if hi - lo != lo {
+            let message = "etcd's election timeout ranges from its minimum to twice that";
+            report(false, "election_timeout", message.into(), ELECTION_TIMEOUT_HELP);
         }
         if config.membership == MembershipChange::Joint {
             let message = "`membership` has no effect: etcd changes one member at a time";
@@ -218,8 +246,7 @@ impl ConfigExtension for Settings {
         let ticks = election_ticks(config);
         if ticks.end - ticks.start == 1 {
             let message = format!("every election timeout is {} ticks long", ticks.start);
-            let help = "etcd's --election-timeout=1000 corresponds to \"1s..2s\"";
-            report(false, "election_timeout", message, help);
+            report(false, "election_timeout", message, ELECTION_TIMEOUT_HELP);
         }
         diagnostics
     }
@@ -233,6 +260,8 @@ impl ConfigExtension for Settings {
         }
         if let Some(etcd) = self.base_defaults().filter(|_| self.has_server()) {
             varied.plan.retain(|step| !self.lacks_voter(step));
+            let longest_heartbeat = Span::millis(varied.election_timeout.lo.0 / 5_000_000);
+            varied.heartbeat = varied.heartbeat.min(longest_heartbeat);
             let Config {
                 check_quorum, leader_stickiness, reads, membership, request_timeout, ..
             } = etcd;
