@@ -54,3 +54,10 @@ fn an_axis_for_one_of_two_protocols_gets_a_hint() {
     assert!(warnings("plain.toml --matrix raft.heartbeat=20ms,40ms").contains(KEYS));
     assert!(!warnings("axis.toml").contains("does not apply"));
 }
+
+#[test]
+fn a_deadline_for_one_of_two_protocols_gets_a_hint() {
+    let one = "run plain.toml --seeds 0..1 --set raft.deadline=1s";
+    assert!(dir().run_line(one).exits(0).err.contains("also set `multi-paxos.deadline`"));
+    assert_eq!(dir().run_line(&format!("{one} --set multi-paxos.deadline=2s")).exits(0).err, "");
+}

@@ -82,6 +82,7 @@ fn errors_name_their_cause() {
         ("topology.round_trips=aws", "`aws-2020`"),
         ("topology.spread.servers=[]", "the list of places is empty"),
         ("topology.spread.server=a", "`servers`"),
+        ("topology.spread.servers=B", "are the same region"),
         ("topology.places.b=n1", "two places"),
         ("expect=[{metric.client_ok_in_d.min=1}]", "unknown place `d`"),
     ];

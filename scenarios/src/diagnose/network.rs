@@ -131,6 +131,11 @@ pub(crate) fn unknown_region(site: Site, name: &str, table: &RoundTrips) -> Find
         .help("connect any other place with a [[topology.link]]")
 }
 
+pub(crate) fn two_spellings(site: Site, first: &str, second: &str) -> Finding {
+    Finding::error(site, format!("`{first}` and `{second}` are the same region of `round_trips`"))
+        .help("use one spelling")
+}
+
 pub(crate) fn missing_round_trip(site: Site, from: &str, to: &str) -> Finding {
     Finding::error(site, format!("no round-trip time between `{from}` and `{to}`"))
         .help("add a time above zero, or a [[topology.link]] between them")

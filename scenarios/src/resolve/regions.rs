@@ -8,7 +8,7 @@ use rehearsal_sim::plan::{Network, PlaceLink};
 use super::place_names;
 use crate::diagnose;
 use crate::read::LoadContext;
-use crate::round_trips::{KEY, RoundTrips};
+use crate::round_trips::{KEY, RoundTrips, is_same_region};
 use crate::tree::Path;
 
 /// Adds a link for each pair of places that has no `[[topology.link]]`. It has the settings of
@@ -20,9 +20,12 @@ pub(super) fn connect(
     links: &mut Vec<PlaceLink>,
 ) -> Option<()> {
     let written = BTreeSet::from_iter(links.iter().map(|link| (link.from, link.to)));
-    let mut regions = Vec::new();
+    let mut regions: Vec<(usize, &str)> = Vec::new();
     for (index, (name, site)) in place_names(ctx.tree.get("topology")?).into_iter().enumerate() {
-        if table.has(name) {
+        if let Some((_, other)) = regions.iter().find(|(_, other)| is_same_region(other, name)) {
+            ctx.report(diagnose::two_spellings(site.clone(), other, name));
+            return None;
+        } else if table.has(name) {
             regions.push((index, name));
         } else if !written.iter().any(|(from, to)| *from == index || *to == index) {
             ctx.report(diagnose::unknown_region(site.clone(), name, table));

@@ -93,19 +93,35 @@ pub(crate) fn warn(ctx: &mut LoadContext<'_>, entry: &Entry, plan: &Plan) {
     }
 }
 
-/// Warns if a matrix compares protocols, and varies a setting that they share for only one of them.
+/// Warns if a matrix compares protocols, and only one of them has an axis over a setting that they
+/// share, or a setting that describes the load.
 pub(crate) fn warn_about_axes(
     ctx: &mut LoadContext<'_>,
     catalog: &[Entry],
     entry: &Entry,
     axes: &[&Path],
 ) {
-    for axis in axes.iter().filter(|_| axes.contains(&&Path::of("protocol"))) {
+    if !axes.contains(&&Path::of("protocol")) {
+        return;
+    }
+    let has_key = |key: &str| crate::schema::of_config(entry)["properties"].get(key).is_some();
+    for key in ["value_size", "deadline"] {
+        let own = Path::of(entry.name).key(key);
+        let mut others = catalog.iter().map(|other| Path::of(other.name).key(key));
+        if let Some(other) = others.find(|other| ctx.tree.at(other).is_some())
+            && ctx.tree.at(&own).is_none()
+            && !axes.contains(&&other)
+            && has_key(key)
+        {
+            let message = format!("`{other}` does not apply to `{}`", entry.name);
+            let help = format!("for a fair comparison, also set `{own}`");
+            ctx.report(Finding::warning(ctx.key_site(&other), message).help(help));
+        }
+    }
+    for axis in axes {
         let [Step::Key(table), Step::Key(key)] = &axis.0[..] else { continue };
         let own = Path::of(entry.name).key(key);
-        if catalog.iter().any(|other| other.name == table)
-            && !axes.contains(&&own)
-            && crate::schema::of_config(entry)["properties"].get(key).is_some()
+        if catalog.iter().any(|other| other.name == table) && !axes.contains(&&own) && has_key(key)
         {
             let message = format!("the axis `{axis}` does not apply to `{}`", entry.name);
             let help = format!("to vary both, name the axis \"{axis},{own}\"");

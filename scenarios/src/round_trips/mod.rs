@@ -91,6 +91,10 @@ fn parse(text: &str) -> Option<Span> {
     Span::parse(text).ok().filter(|time| *time <= MAX_ROUND_TRIP)
 }
 
+pub(crate) fn is_same_region(one: &str, other: &str) -> bool {
+    normalized(one) == normalized(other)
+}
+
 /// Ignores case and spaces, so that `eastus2` is `East US 2`.
 fn normalized(region: &str) -> String {
     region.to_lowercase().split_whitespace().collect()
