@@ -7,6 +7,7 @@ use crate::time::{SimTime, Span};
 
 /// The minimum number of failures for a warning. Fewer can occur by chance.
 pub(super) const NOTABLE: u64 = 20;
+const PENDING: &str = "operations still pending at the end";
 
 impl Row {
     /// Whether the operation failed, timed out, or is still unanswered at `end`.
@@ -72,14 +73,19 @@ impl OperationLog {
         let is_overloaded = failed * 2 < lost && calm_since.is_some() && self.is_backlogged(end);
         let is_growing =
             || is_overloaded && is_calm && mean_wait(last, end) / 3 > mean_wait(first, end);
-        if lost < NOTABLE || !(is_collapse || lost * 10 > counts.called || is_growing()) {
-            return None;
-        }
         let pending = counts.unknown - self.abandoned();
+        if lost < NOTABLE || !(is_collapse || lost * 10 > counts.called || is_growing()) {
+            // A short run can end before its queue is old enough to count as lost.
+            let is_piling_up = pending >= NOTABLE
+                && pending * 4 > counts.called
+                && mean_wait(last, end) / 10 > self.fastest().0;
+            return is_piling_up
+                .then(|| Warning::new(PENDING, Some(pending), WarningKind::Outcome));
+        }
         let (text, count) = if is_overloaded {
             ("overloaded; operations still queued at the end", pending)
         } else if failed * 2 < lost {
-            ("operations still pending at the end", pending)
+            (PENDING, pending)
         } else if is_collapse {
             ("collapse without an active fault; operations that failed or timed out", failed)
         } else if failed * 2 > counts.called {
@@ -96,10 +102,14 @@ impl OperationLog {
         Some(Warning::new(text, Some(count), kind))
     }
 
+    /// The lowest latency of a successful operation.
+    fn fastest(&self) -> Span {
+        self.successes(ALL_TIME).map(Row::latency).min().unwrap_or_default()
+    }
+
     /// Whether operations still succeed at the end, but take much longer than the fastest did.
     fn is_backlogged(&self, end: SimTime) -> bool {
-        let fastest = self.successes(ALL_TIME).map(Row::latency).min().unwrap_or_default();
-        let slow = UNANSWERED.max(Span(fastest.0.saturating_mul(2)));
+        let slow = UNANSWERED.max(Span(self.fastest().0.saturating_mul(2)));
         let recently = (SimTime(end.0.saturating_sub(slow.0)), ALL_TIME.1);
         self.successes(recently).any(|row| row.latency() >= slow)
     }

@@ -58,6 +58,16 @@ fn a_key_for_the_other_role_has_a_warning() {
 }
 
 #[test]
+fn a_short_overloaded_run_reports_its_pending_operations() {
+    let is_reported = |rate| {
+        let set =
+            ["duration=1800ms", "processor.cost.Request=5ms", "raft.request_timeout=5s", rate];
+        warns(&summary(&cluster("raft"), &set), "still pending")
+    };
+    assert!(is_reported("workload.rate=400/s") && !is_reported("workload.rate=100/s"));
+}
+
+#[test]
 fn an_unfinished_step_is_reported() {
     for (name, warning) in
         [("add-unstarted", "step did not finish"), ("transfer-to-dead", "1 of 2 plan steps")]
