@@ -182,8 +182,8 @@ fn answer(name: &str, curve: &Curve, unit: &str) -> String {
             );
             let collapse = curve.collapse().map(|beyond| {
                 format!(
-                    ". At a load of {highest}, the throughput collapses to {}. The usual cause is \
-                     a timeout that expires in a queue, so that work is repeated or discarded",
+                    ". At a load of {highest}, the throughput collapses to {}. Look for \
+                     retries, or for new requests that delay the protocol's own messages",
                     rate(beyond.throughput())
                 )
             });

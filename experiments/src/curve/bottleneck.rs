@@ -71,6 +71,8 @@ fn describe(resources: &[&ResourceUsage]) -> Option<String> {
         ResourceKind::Workers => ("workers of", "workers of"),
     };
     let mut names = Vec::from_iter(resources.iter().take(LISTED).map(|usage| usage.name.clone()));
+    // "The leader, n1 and n2" would read as if the leader were n1 and n2.
+    names.sort_by_key(|name| name == "the leader");
     names.extend((resources.len() > LISTED).then(|| format!("{} more", resources.len() - LISTED)));
     Some(match names.split_last()? {
         (only, []) => format!("the {one} {only}"),
