@@ -178,7 +178,7 @@ fn answer(name: &str, curve: &Curve, unit: &str) -> String {
             let knee = curve.knee().map(|knee| format!(", with the knee at {}", rate(knee)));
             let cause = bottleneck.as_deref().unwrap_or(
                 "no processor, link, disk or task, but a limit of the protocol such as a window, \
-                 a lock or admission control",
+                 contention for keys, a lock or admission control",
             );
             let collapse = curve.collapse().map(|beyond| {
                 format!(
@@ -187,11 +187,16 @@ fn answer(name: &str, curve: &Curve, unit: &str) -> String {
                     rate(beyond.throughput())
                 )
             });
+            let failures = curve.is_limited_by_failures().then(|| {
+                ". A higher load still raises the throughput, but more of the work is not \
+                 completed, for example because of a timeout"
+                    .to_owned()
+            });
             format!(
                 "the capacity is {}{}. The bottleneck is {cause}{}",
                 rate(*capacity),
                 knee.unwrap_or_default(),
-                collapse.unwrap_or_default()
+                collapse.or(failures).unwrap_or_default()
             )
         }
         Limit::NotReached(Some((resource, busy))) => format!(
@@ -228,6 +233,9 @@ fn notes(curves: &[Curve], omitted: &[String], has_merged_points: bool) -> Vec<S
     let mut notes = Vec::new();
     if curves.iter().any(|curve| curve.knee().is_some()) {
         notes.push("The knee is the highest throughput before the p50 latency doubles.".to_owned());
+    }
+    if curves.iter().any(|curve| !curve.samples.is_sorted_by_key(|it| it.is_overloaded)) {
+        notes.push("A lower load fell short where a higher one did not, so the capacity is uncertain. Add `--seeds`.".to_owned());
     }
     if !omitted.is_empty() {
         let keys = omitted.join(", ");

@@ -133,6 +133,25 @@ fn a_busy_disk_is_named_only_if_it_is_the_limit() {
 
 #[test]
 #[ignore = "full tier"]
+fn a_slow_disk_is_named_although_retransmissions_fill_the_links() {
+    let text = "protocol = 'raft'\nduration = '6s'\ncluster = { servers = 3, clients = 4 }\n\
+        raft = { max_in_flight = 4, value_size = '64KiB', deadline = '1s' }\n\
+        network = { latency = '250us', bandwidth = '100MB/s' }\ndisk.bandwidth = '20MB/s'\n\
+        workload = { rate = '300/s', start = '1s', keys = 1000, mix.put = 1 }";
+    assert_limit(&curves(text, "--seeds 0..1", 0)[0], 20e6 / 65_536.0, "the disk");
+}
+
+#[test]
+#[ignore = "full tier"]
+fn a_retransmission_is_not_a_growing_lag() {
+    let dir = TestDir::new();
+    let starter = dir.run_line("new dataflow --out -").exits(0).out;
+    // Two tasks spend 100 us on each of a record's four words.
+    assert_limit(&curves(&starter, "--seeds 3..5", 0)[0], 5000.0, "the task");
+}
+
+#[test]
+#[ignore = "full tier"]
 fn a_saturated_link_is_named() {
     let text =
         JOB.replace("split = 2", "split = 2, parallelism = 2").replace(", cost = '10ms'", "");

@@ -19,6 +19,11 @@ pub(super) fn saturated(runs: &[SteadyState]) -> Option<String> {
     select(runs, &PROPORTIONAL, |_| SATURATED).or_else(queues).map(|(names, _)| names)
 }
 
+/// Whether every processor, link and task could do a quarter more work.
+pub(super) fn has_room(runs: &[SteadyState]) -> bool {
+    busiest(runs).is_none_or(|(_, load)| load < 800)
+}
+
 /// The busiest disks, if they are syncing for most of the time.
 pub(super) fn busy_disks(runs: &[SteadyState]) -> Option<String> {
     let found = select(runs, &[ResourceKind::Disk], |most| (most * 9 / 10).max(DOMINANT));

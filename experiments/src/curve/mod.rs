@@ -32,6 +32,8 @@ const CLEAR_SHORTFALL: f64 = 0.1;
 const COLLAPSE: f64 = 0.8;
 /// The ratio between a sustained and an excessive load at which bisection ends.
 const RESOLUTION: f64 = 1.025;
+/// The overloaded load of a finished curve, as a multiple of the highest sustained one.
+const BEYOND: f64 = 1.1;
 /// The loads of a finished curve, as shares of the highest sustained one.
 const SHARES: [f64; 9] = [0.1, 0.25, 0.4, 0.55, 0.7, 0.8, 0.9, 0.95, 1.0];
 
@@ -96,11 +98,18 @@ pub struct Curve {
 impl Curve {
     /// The highest throughput before the median latency has doubled from its lowest value.
     pub fn knee(&self) -> Option<f64> {
-        let Limit::Saturated { .. } = self.limit else { return None };
+        let Limit::Saturated { capacity, .. } = self.limit else { return None };
         let sustained = || self.samples.iter().filter(|sample| !sample.is_overloaded);
         let lowest = sustained().filter_map(Sample::latency).min()?;
         let mut fast = sustained().filter(|it| it.latency().is_some_and(|own| own / 2 <= lowest));
-        fast.next_back().map(Sample::throughput)
+        fast.next_back().map(|it| it.throughput().min(capacity))
+    }
+
+    /// Whether failures set the capacity, because a higher load still raises the throughput.
+    pub fn is_limited_by_failures(&self) -> bool {
+        let Limit::Saturated { capacity, .. } = self.limit else { return false };
+        let is_higher = |it: &Sample| it.throughput() > capacity * f64::midpoint(1.0, BEYOND);
+        self.samples.last().is_some_and(|beyond| beyond.is_overloaded && is_higher(beyond))
     }
 
     /// The sample above the capacity, if its throughput is far below the capacity.
@@ -162,24 +171,31 @@ impl Search<'_> {
             let limit = Limit::NotReached(bottleneck::busiest(&last.runs));
             return Ok(Curve { samples: std::mem::take(&mut self.known), limit });
         }
-        let mut excessive = sustained * 2.0;
-        while excessive > sustained * RESOLUTION {
-            let middle = self.sample(sustained.midpoint(excessive))?;
-            *(if middle.is_overloaded { &mut excessive } else { &mut sustained }) = middle.rate;
-        }
+        let sustained = self.bisect(sustained, last.rate)?;
         let samples = SHARES.iter().map(|share| self.sample(sustained * share));
         let mut samples = samples.collect::<Result<Vec<_>, _>>()?;
-        let (full, beyond) = (self.sample(sustained)?, self.sample(sustained * 1.1)?);
-        let capacity = full.throughput();
-        // After a collapse, retries also fill the resources that did not cause it.
-        let has_collapsed = beyond.throughput() < COLLAPSE * capacity;
-        let cause = bottleneck::at_capacity(&full.runs, &beyond.runs);
-        let bottleneck = match cause.filter(|_| has_collapsed) {
-            None => self.bottleneck(&beyond, &last)?,
-            found => found,
-        };
+        let (full, beyond) = (self.sample(sustained)?, self.sample(sustained * BEYOND)?);
+        let bottleneck = self.bottleneck(&full, &beyond, &last)?;
         samples.push(beyond);
-        Ok(Curve { samples, limit: Limit::Saturated { capacity, bottleneck } })
+        Ok(Curve { samples, limit: Limit::Saturated { capacity: full.throughput(), bottleneck } })
+    }
+
+    /// The highest sustained load below the overloaded `highest`.
+    fn bisect(&mut self, mut sustained: f64, highest: f64) -> Result<f64, Stop> {
+        loop {
+            let overloaded = self.known.iter().filter(|it| it.is_overloaded && it.rate > sustained);
+            let mut excessive = overloaded.map(|it| it.rate).fold(highest, f64::min);
+            while excessive > sustained * RESOLUTION {
+                let middle = self.sample(sustained.midpoint(excessive))?;
+                *(if middle.is_overloaded { &mut excessive } else { &mut sustained }) = middle.rate;
+            }
+            // If a clearly higher load is sustained, the excessive one fell short by chance.
+            let beyond = self.sample(sustained * BEYOND)?;
+            if beyond.is_overloaded || beyond.rate >= highest {
+                return Ok(sustained);
+            }
+            sustained = beyond.rate;
+        }
     }
 
     /// Looks for a queue or a limit of the protocol, with one seed and in large steps. If there is
@@ -203,16 +219,27 @@ impl Search<'_> {
         }
     }
 
-    /// What limits the throughput just `beyond` the capacity, or else at the `highest` load.
-    fn bottleneck(&mut self, beyond: &Sample, highest: &Sample) -> Result<Option<String>, Stop> {
-        let mut found = bottleneck::saturated(&beyond.runs);
-        if found.is_none()
-            && let Some(disks) = bottleneck::busy_disks(&beyond.runs)
+    /// What limits the throughput at the `full` load or just `beyond` it, or else at the `highest`.
+    fn bottleneck(
+        &mut self,
+        full: &Sample,
+        beyond: &Sample,
+        highest: &Sample,
+    ) -> Result<Option<String>, Stop> {
+        // After a collapse, retries also fill the resources that did not cause it.
+        let has_collapsed = beyond.throughput() < COLLAPSE * full.throughput();
+        let found = bottleneck::at_capacity(&full.runs, &beyond.runs).filter(|_| has_collapsed);
+        let found = found.or_else(|| bottleneck::saturated(&beyond.runs));
+        if (found.is_none() || bottleneck::has_room(&full.runs))
+            && let Some(disks) =
+                bottleneck::busy_disks(&full.runs).or_else(|| bottleneck::busy_disks(&beyond.runs))
         {
             // A disk that is always syncing may still have room, so test whether it matters.
             let mut scenario = self.scenario(beyond.rate)?;
             scenario.plan.settings_mut().has_instant_disks = true;
-            found = (!self.run(beyond.rate, scenario, self.seeds)?.is_overloaded).then_some(disks);
+            if !self.run(beyond.rate, scenario, self.seeds)?.is_overloaded {
+                return Ok(Some(disks));
+            }
         }
         let found = found.or_else(|| bottleneck::dominant(&beyond.runs));
         Ok(found.or_else(|| bottleneck::saturated(&highest.runs)))
@@ -252,7 +279,7 @@ impl Search<'_> {
         let most = if self.load.is_job() { MAX_RECORDS } else { MAX_OPERATIONS };
         // The last sample of a curve has a slightly higher load.
         rate * self.length(rate) <= most
-            && self.load.at(rounded(rate * 1.1), self.length(rate)).is_ok()
+            && self.load.at(rounded(rate * BEYOND), self.length(rate)).is_ok()
     }
 
     fn sample(&mut self, rate: f64) -> Result<Sample, Stop> {

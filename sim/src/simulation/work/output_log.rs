@@ -2,7 +2,7 @@
 
 use rehearsal_core::sorted::SortedMap;
 
-use super::{Period, bucket_for};
+use super::{Period, bucket_for, length};
 use crate::effects::SeriesUpdate;
 use crate::record::{ComponentSeries, Latency, Metrics};
 use crate::simulation::component_series::samples;
@@ -64,6 +64,14 @@ impl OutputLog {
 
     pub(super) fn highest_latency(&self, window: Period) -> Span {
         self.within(window).iter().map(|batch| batch.most).max().unwrap_or_default()
+    }
+
+    /// The latency that is reached in each third of a window that has output. Unlike the highest
+    /// latency, it ignores a single retransmission.
+    pub(super) fn lasting_latency(&self, window: Period) -> Span {
+        let at = |third: u64| window.0.after(Span(length(window).0 / 3 * third));
+        let highest = (0..3).map(|third| self.highest_latency((at(third), at(third + 1))));
+        highest.filter(|latency| *latency > Span::ZERO).min().unwrap_or_default()
     }
 
     pub(super) fn count(&self, window: Period) -> u64 {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::length;
+use super::{Period, length};
 use crate::protocol::NodeId;
 use crate::record::{EvidenceWriter, ResourceKind, ResourceUsage, SteadyState};
 use crate::simulation::engine::Engine;
@@ -67,9 +67,13 @@ impl<'a> dyn Engine<'a> + '_ {
             // highest latency does not depend on the phase of windows and commits.
             let (log, half) = (&env.output_log, loaded / 8 * 3);
             let middle = window.0.after(Span(half));
-            let later =
-                log.highest_latency((middle, window.1)).max(output.backlog.unwrap_or_default());
-            let growth = later.0.saturating_sub(log.highest_latency((window.0, middle)).0);
+            let growth = |latency: &dyn Fn(Period) -> Span| {
+                let later =
+                    latency((middle, end.after(Span(1)))).max(output.backlog.unwrap_or_default());
+                later.0.saturating_sub(latency((window.0, middle)).0)
+            };
+            let growth = growth(&|period| log.highest_latency(period))
+                .min(growth(&|period| log.lasting_latency(period)));
             let latency = log.latency(window, &[]);
             state.latency_ns = (latency.count > 0).then_some([latency.p50, latency.p99]);
             state.offered = half;
