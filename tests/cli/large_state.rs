@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::cli::support::TestDir;
+use crate::cli::support::{CommandOutput, TestDir};
 
 /// A full transfer takes 10 s, and 1 GB changes between two checkpoints.
 const JOB: &str = "protocol = 'dataflow'\nduration = '55s'\nnetwork.latency = '1ms'\n\
@@ -17,12 +17,16 @@ const EXCEPTION: &str = "dataflow.tasks.sums.fail_at=['15s']";
 
 struct Metrics(Value);
 
-fn run(settings: &[&str]) -> Metrics {
+fn output(settings: &[&str]) -> CommandOutput {
     let dir = TestDir::new();
     dir.write("job.toml", JOB);
     let mut args = vec!["run", "job.toml", "--json", "--no-trace"];
     args.extend(settings.iter().flat_map(|setting| ["--set", setting]));
-    Metrics(dir.run(&args).exits(0).json()["metrics"].take())
+    dir.run(&args)
+}
+
+fn run(settings: &[&str]) -> Metrics {
+    Metrics(output(settings).exits(0).json()["metrics"].take())
 }
 
 impl Metrics {
@@ -110,20 +114,28 @@ fn an_expired_checkpoint_stops_uploading_and_is_no_base() {
 
 #[test]
 fn an_unfinished_transfer_satisfies_no_upper_bound() {
-    let dir = TestDir::new();
-    dir.write("job.toml", JOB);
-    for (kind, setting, ends) in
-        [("checkpoint", INCREMENTAL, ["8s", "55s"]), ("restore", EXCEPTION, ["21s", "55s"])]
-    {
-        let [early, late] = ends.map(|end| {
-            let flags = format!("--set duration={end} --set {setting}");
-            let bound = format!("--set expect=[{{metric.{kind}_ms_max.max=60000}}]");
-            dir.run_line(&format!("run job.toml --no-trace {flags} {bound}")).out
-        });
-        let reason = format!("the longest {kind} did not finish");
-        assert!(early.starts_with("INCONCLUSIVE") && early.contains(&reason), "{early}");
-        assert!(late.starts_with("PASS") && !late.contains(&reason), "{late}");
+    for (kind, setting, cut, reason) in [
+        ("checkpoint", INCREMENTAL, "duration=8s", "the longest checkpoint did not finish"),
+        ("restore", EXCEPTION, "duration=21s", "the longest restore did not finish"),
+        ("checkpoint", INCREMENTAL, "dataflow.checkpointing.timeout=9s", "a checkpoint expired"),
+    ] {
+        let bound = format!("expect=[{{metric.{kind}_ms_max.max=60000}}]");
+        assert!(!output(&[setting, &bound]).exits(0).out.contains(reason));
+        let text = output(&[setting, &bound, cut]).exits(3).out;
+        assert!(text.contains(reason), "{text}");
     }
+}
+
+#[test]
+fn only_a_late_commit_counts_as_recovery_time() {
+    let recover = |fault: &str| {
+        let fault = format!("fault=[{{{fault}}}]");
+        let sink = "dataflow.operators.out.sink=transactional";
+        output(&["duration=150s", sink, &fault, "expect=[{recovered_within='2s'}]"])
+    };
+    // Checkpoints upload from 0 to 10 s in every 20 s.
+    recover("at='73s',freeze='stores',for='1s'").exits(0);
+    recover("at='63s',freeze='stores',for='4s'").exits(1);
 }
 
 #[test]

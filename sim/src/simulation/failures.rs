@@ -76,9 +76,10 @@ impl OperationLog {
         let pending = counts.unknown - self.abandoned();
         if lost < NOTABLE || !(is_collapse || lost * 10 > counts.called || is_growing()) {
             // A short run can end before its queue is old enough to count as lost.
+            let is_slow = |oldest: &Row| end.since(oldest.called).0 / 10 > self.fastest().0;
             let is_piling_up = pending >= NOTABLE
                 && pending * 4 > counts.called
-                && mean_wait(last, end) / 10 > self.fastest().0;
+                && self.open().next().is_some_and(is_slow);
             return is_piling_up
                 .then(|| Warning::new(PENDING, Some(pending), WarningKind::Outcome));
         }

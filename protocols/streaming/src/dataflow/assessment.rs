@@ -173,6 +173,9 @@ fn report_unfinished(run: &mut Assessment) {
             run.warn_as(WarningKind::Fault, reason);
         }
     }
+    if run.metric("checkpoints_expired") > 0 {
+        run.lower_bound(&["checkpoint_ms_max"], "a checkpoint expired before it finished");
+    }
 }
 
 /// Names what may have kept a job from finishing.

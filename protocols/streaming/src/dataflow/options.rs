@@ -271,7 +271,8 @@ impl ConfigExtension for Options {
     }
 
     /// Adapts a randomly generated job to these settings. For each operator that `tasks` names but
-    /// the job lacks, it adds a source of that name and a sink.
+    /// the job lacks, it adds a source of that name and a sink. A job with declared state is never
+    /// a batch job.
     fn constrain(&self, varied: Config) -> Config {
         let mut job: BTreeMap<String, Operator> = varied.operators.into();
         for name in self.tasks.keys() {
@@ -283,6 +284,13 @@ impl ConfigExtension for Options {
                 job.insert(format!("{name}-out"), Operator { from, sink, ..Operator::default() });
             }
         }
-        Config { operators: job.into(), ..varied }
+        let has_state = self.tasks.values().any(|task| task.state_bytes() > 0);
+        let execution = match varied.execution {
+            Execution::Batch if has_state => {
+                Execution::MicroBatch { every: Span::ZERO, records: None }
+            }
+            drawn => drawn,
+        };
+        Config { operators: job.into(), execution, ..varied }
     }
 }

@@ -26,6 +26,8 @@ pub(crate) struct MeasuredOutput {
     pub(super) undelivered: Vec<(u64, u64)>,
     /// The highest latency that counts as normal: twice the median before the first fault.
     pub(super) normal: Span,
+    /// The time between commits, if output becomes visible only then. Otherwise zero.
+    pub(super) commit_interval: Span,
     /// How far the output was behind at the end, if that is more than usual.
     pub(super) backlog: Option<Span>,
     /// The number of records, without duplicates.
@@ -131,6 +133,7 @@ impl<'a> dyn Engine<'a> + '_ {
             stalls,
             undelivered: undelivered.iter().map(|age| (age.0, 1)).collect(),
             normal,
+            commit_interval,
             backlog,
             has_loss,
             job: run.job,

@@ -2,12 +2,13 @@
 
 use rehearsal_core::sorted::SortedMap;
 
+use super::Period;
 use super::output::MeasuredOutput;
 use super::output_log::OutputLog;
 use crate::assessment::JobStatus;
 use crate::record::{FaultBand, Recovery};
 use crate::simulation::operation_log::ALL_TIME;
-use crate::time::SimTime;
+use crate::time::{SimTime, Span};
 
 impl MeasuredOutput {
     /// Whether the run ended with a failed or restarting job, lost results or a backlog.
@@ -30,7 +31,25 @@ impl MeasuredOutput {
             *is_late = is_old || (*is_late && is_slow);
             time = Some(if *is_late { batch.at } else { time.unwrap_or(since) });
         }
-        time
+        time.map(|time| if self.commits_on_time(log, (since, time)) { since } else { time })
+    }
+
+    /// Whether every partition committed on schedule and with normal latency in a period without a
+    /// restart. The wait for such a commit is no part of a recovery.
+    fn commits_on_time(&self, log: &OutputLog, (from, to): Period) -> bool {
+        let longest = Span(self.commit_interval.0.saturating_add(self.commit_interval.0 / 20));
+        let earliest = SimTime(from.0.saturating_sub(longest.0));
+        let mut previous = SortedMap::<u32, SimTime>::new();
+        longest > Span::ZERO
+            && log
+                .restarts
+                .iter()
+                .all(|(at, restored)| *at > to || restored.is_some_and(|at| at < earliest))
+            && log.within((earliest, to.after(Span(1)))).iter().all(|batch| {
+                let previous = previous.insert(batch.partition, batch.at);
+                let is_due = previous.is_some_and(|at| batch.at.since(at) <= longest);
+                batch.at < from || is_due && batch.most <= self.normal
+            })
     }
 
     /// The longest recovery from a fault or a restart. Those that overlap count as one.
