@@ -138,6 +138,8 @@ fn matrices_and_sweeps_open_with_their_result() {
     let text = opening(&format!("run {matrix}"));
     assert!(text.contains("with latency = 1ms, and the worst is"), "{text}");
     assert_eq!(opening(&format!("sweep {matrix}")), text);
+    let tie = opening("run raft.toml --seeds 0..1 --matrix network.latency=1000000ns,1000001ns");
+    assert!(tie.contains("the same medians"), "{tie}");
     assert!(
         opening("sweep raft.toml --seeds 0..4")
             .starts_with("4 of 4 runs passed, with median throughput")

@@ -70,7 +70,8 @@ impl Grid<'_> {
         let all = self.points.iter().filter_map(|point| Some((point, *point.spreads.get(key)?)));
         let low = all.clone().min_by(|a, b| a.1.median.total_cmp(&b.1.median))?;
         let high = all.max_by(|a, b| a.1.median.total_cmp(&b.1.median))?;
-        (low.1.median < high.1.median).then_some(Extremes { key, low, high })
+        let shown = |spread: Spread| format::scaled(&self.definitions.get(key), spread.median);
+        (shown(low.1) != shown(high.1)).then_some(Extremes { key, low, high })
     }
 
     fn describe_extremes(&self, extremes: &Extremes<'_>) -> String {

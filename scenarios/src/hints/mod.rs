@@ -127,8 +127,14 @@ impl Corrector<'_> {
             put(&mut self.tree, path, Tree { data: Data::List(vec![written.clone()]), ..written });
             return Some(());
         }
-        let (_, Step::Key(key)) = path.split_last()? else { return None };
-        let value = values::corrected(&at, &written.to_json())?;
+        let (parent, Step::Key(key)) = path.split_last()? else { return None };
+        let (table, json) = (self.schemas.at(&parent), written.to_json());
+        // An unsupported name is no typing error, and its message has the right advice.
+        let unsupported = table.keyword("x-unsupported");
+        if unsupported.zip(json.as_str()).is_some_and(|(names, name)| names.get(name).is_some()) {
+            return None;
+        }
+        let value = values::corrected(&at, &json)?;
         let key = at.keyword(ALIAS).and_then(Value::as_str).unwrap_or(key);
         let help = match self.is_axis(&written) {
             true => format!("write `{}`", toml_text::value(&value)),

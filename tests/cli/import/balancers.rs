@@ -62,6 +62,7 @@ fn haproxy_directives_are_translated_or_listed() {
         ("retry-on 500 503 response-timeout", "retry_on = [\"response-timeout\", \"http_503\"]"),
         ("http-request disable-l7-retry if METH_POST", "retry_non_idempotent = false"),
         ("retry-on all-retryable-errors\nhttp-request disable-l7-retry", "on = [\"conn-failure\"]"),
+        ("http-request disable-l7-retry if is_post", "covers POST requests"),
         ("option httpchk\ndefault-server check port 9", "http_checks = false|another port"),
         ("option httpchk\ntimeout check 7s\ndefault-server check", "timeout = \"7s\", fall"),
         ("timeout check 7s\ndefault-server check", "timeout = \"2s\", fall"),

@@ -182,5 +182,5 @@ fn settings_that_differ_from_any_real_cluster_have_a_warning() {
     }
     assert_eq!(warnings(&["raft.heartbeat=200ms", "raft.learners=['n3']"]), "");
     let error = load(CLUSTER, &["raft.profile=etcd-3.5"]).unwrap_err();
-    assert!(error.contains("use \"etcd-3.7\""), "{error}");
+    assert!(error.contains("use \"etcd-3.7\"") && !error.contains("3.4"), "{error}");
 }

@@ -10,7 +10,8 @@ pub(super) const ADMISSION: &Unmodelled = &[
     ("deny reject tarpit silent-drop block reqdeny reqideny", "rules that reject requests"),
     ("cache-use", "caching"),
     ("set-priority-class set-priority-offset", "priorities in the balancer's queue"),
-    ("set-timeout disable-l7-retry set-retries", "rules for some requests"),
+    ("set-timeout set-retries", "rules for some requests"),
+    ("disable-l7-retry", "if this rule covers POST requests, set `retry_non_idempotent = false`"),
     ("spread-checks", "jitter between health checks"),
 ];
 
