@@ -96,7 +96,7 @@ impl<'a> dyn Engine<'a> + '_ {
             Progress::Excused(what + &reason)
         } else if let Some((_, cause)) = cause {
             Progress::Excused(format!("{what}: {cause}"))
-        } else if last_success.is_none() && until.since(since) >= deadline {
+        } else if last_success.is_none() && until >= since.max(self.calm_since()).after(deadline) {
             Progress::Unserved(what)
         } else {
             self.stalled(what, (since, until), deadline).progress
@@ -208,10 +208,15 @@ impl<'a> dyn Engine<'a> + '_ {
         self.env().transport.as_deref().filter(|transport| transport.has_streams)
     }
 
+    /// When the last fault ended, and the messages that it delayed no longer blocked a FIFO link.
+    fn calm_since(&self) -> SimTime {
+        self.env().last_fault_end.max(self.env().network.blocked_until)
+    }
+
     fn stalled(&self, what: String, (from, to): (SimTime, SimTime), deadline: Span) -> Stall {
         let env = self.env();
         let backoff = self.streams().map_or(SimTime::ZERO, |it| it.last_backoff(env.now));
-        let observed = Span(to.0.saturating_sub(from.max(env.last_fault_end).max(backoff).0));
+        let observed = Span(to.0.saturating_sub(from.max(self.calm_since()).max(backoff).0));
         let progress = match self.reason_to_wait() {
             Some(reason) => Progress::Excused(what + &reason),
             None if observed < deadline => Progress::TooEarly(format!(
@@ -233,7 +238,7 @@ impl<'a> dyn Engine<'a> + '_ {
     /// succeeded, and that have waited at least twice as long as the slowest success.
     fn starved(&self) -> Option<Stall> {
         let env = self.env();
-        let since = |row: &Row| row.called.max(env.last_fault_end);
+        let since = |row: &Row| row.called.max(self.calm_since());
         let last_called_success = env.operation_log.last_successes().1?;
         let overtaken = |lead: Span| {
             let open = env.operation_log.open();
@@ -242,7 +247,7 @@ impl<'a> dyn Engine<'a> + '_ {
         };
         let suspicious = DEADLINE.max(self.recovery_time());
         let first = overtaken(suspicious).next()?;
-        let successes = env.operation_log.successes((env.last_fault_end, ALL_TIME.1));
+        let successes = env.operation_log.successes((self.calm_since(), ALL_TIME.1));
         let slowest = successes.map(|row| row.ended.since(since(row))).max().unwrap_or_default();
         if env.now.since(since(first)) < Span(slowest.0.saturating_mul(2)) {
             return None;

@@ -68,6 +68,14 @@ fn a_short_overloaded_run_reports_its_pending_operations() {
 }
 
 #[test]
+fn a_delayed_message_on_a_fifo_link_extends_its_fault() {
+    let fault = "fault=[{at='2s',for='1s',latency='20s'}]";
+    let head = summary(&cluster("raft"), &["duration=15s", "network.order=fifo", fault]);
+    assert_eq!(head.verdict, RunVerdict::Pass);
+    assert!(warns(&head, "not succeeding at the end"), "{}", head.headline());
+}
+
+#[test]
 fn an_unfinished_step_is_reported() {
     for (name, warning) in
         [("add-unstarted", "step did not finish"), ("transfer-to-dead", "1 of 2 plan steps")]

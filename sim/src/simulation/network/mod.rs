@@ -93,6 +93,8 @@ pub(crate) struct Network {
     sent: LinkCounters,
     /// The latest scheduled arrival on each FIFO link that has been used.
     latest: DenseMap<LinkId, SimTime>,
+    /// Until when a message that a `latency` fault delayed holds up others on a FIFO link.
+    pub(crate) blocked_until: SimTime,
     /// Whether any network fault is active.
     is_faulty: bool,
     faults: ActiveNetworkFaults,
@@ -128,6 +130,7 @@ impl Network {
             ahead: vec![MessageSamples::default(); sent.cells()],
             sent,
             latest: DenseMap::default(),
+            blocked_until: SimTime::ZERO,
             is_faulty: false,
             faults: ActiveNetworkFaults::default(),
             bursts: DenseMap::default(),
@@ -247,7 +250,7 @@ impl Network {
         if loss.hits(samples.loss) || self.lost_by_fault(msg_id) || bursts {
             return DeliveryDecision::Lost;
         }
-        let arrival = self.in_order(order, link, now.after(Span(latency)));
+        let arrival = self.in_order(order, link, msg_id, now.after(Span(latency)));
         if self.corrupts(corrupt, msg_id) || self.corrupted_by_fault(msg_id) {
             return DeliveryDecision::Corrupt(arrival);
         }
@@ -256,9 +259,18 @@ impl Network {
 
     /// On a FIFO link, delays an arrival so that it does not overtake an earlier message.
     #[inline(always)]
-    fn in_order(&mut self, order: Order, link: LinkId, arrival: SimTime) -> SimTime {
+    fn in_order(
+        &mut self,
+        order: Order,
+        link: LinkId,
+        msg_id: MessageId,
+        arrival: SimTime,
+    ) -> SimTime {
         if order == Order::Reordering {
             return arrival;
+        }
+        if self.is_faulty && arrival > self.blocked_until && self.faults.latency(msg_id).is_some() {
+            self.blocked_until = arrival;
         }
         let latest = self.latest.get_or_insert(link, arrival);
         *latest = arrival.max(*latest);

@@ -181,7 +181,7 @@ impl Network {
         }
         let latency =
             self.faults.latency(msg_id).unwrap_or(&edge.link_config.latency).draw(samples.delay);
-        let arrival = self.in_order(edge.link_config.order, link, now.after(Span(latency)));
+        let arrival = self.in_order(edge.link_config.order, link, msg_id, now.after(Span(latency)));
         let by_fault = hop == 0 && self.corrupted_by_fault(msg_id);
         if self.corrupts(edge.link_config.corrupt, on_hop) || by_fault {
             return (DeliveryDecision::Corrupt(arrival), None);
