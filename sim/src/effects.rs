@@ -273,6 +273,12 @@ impl<'a, P: Protocol> Effects<'a, P> {
     pub fn pick(&mut self, n: u64) -> u64 {
         self.rng.below(n)
     }
+    /// Like [`Effects::pick`], but the number depends only on the seed, the node and `key`. Removing
+    /// a fault from a scenario then changes no other draw. Not a stable API.
+    #[doc(hidden)]
+    pub fn pick_by_key(&self, key: u32, n: u64) -> u64 {
+        self.rng.keyed(key) % n
+    }
     /// Samples a distribution using this node's random stream.
     pub fn sample(&mut self, sampler: &Sampler) -> u64 {
         sampler.draw(self.rng.next_u64())

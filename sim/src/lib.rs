@@ -24,6 +24,8 @@ pub mod effects;
 pub mod embed;
 pub mod extension;
 pub mod invariant;
+#[doc(hidden)]
+pub mod log_facts;
 pub mod metrics;
 #[doc(hidden)]
 pub mod observe;

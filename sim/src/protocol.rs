@@ -36,9 +36,16 @@ pub use self::{
 /// Identifies a node. IDs start at 0 and are assigned in the order of [`Role::ALL`].
 ///
 /// Traces and scripts replace the `Debug` form, such as `NodeId(3)`, with the node's name in
-/// messages, events and views.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+/// messages, events and views. In the messages and events of a trace, another type of the same name
+/// keeps its form.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NodeId(pub u32);
+
+impl Debug for NodeId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        crate::record::write_node_id(self.0, f)
+    }
+}
 
 impl NodeId {
     /// Returns the ID as an index into a list of nodes.
@@ -127,6 +134,17 @@ macro_rules! kinds {
 
 /// A message between nodes. Keep the `Debug` form short, because traces and scripts print it.
 pub trait Message: Clone + Debug + Kinds + 'static {
+    /// Whether messages have a [`Message::subtype`]. Not a stable API.
+    #[doc(hidden)]
+    const HAS_SUBTYPES: bool = false;
+
+    /// A second name for the message's kind that is known only at run time. Faults, triggers and
+    /// the search can select it. It affects neither random numbers nor the digest. Not a stable API.
+    #[doc(hidden)]
+    fn subtype(&self) -> Option<&str> {
+        None
+    }
+
     /// The size on the wire in bytes, used for bandwidth and queueing.
     fn size(&self) -> u32 {
         64
@@ -236,6 +254,7 @@ impl RoleInfo {
 /// | `extend("x-alias" = "service_time")` | also accepts this name, and prefers it in hints |
 /// | `extend("x-expected-by" = "rows_match")` | marks the expected result of one schedule; guided search omits it and this invariant |
 /// | `extend("x-search-sets" = { "pre_vote": true })` | guided search sets these siblings whenever [`Config::vary`] sets the key |
+/// | `extend("x-varied-by-tests" = true)` | on a root struct without nested tables: property tests call [`Config::vary`] |
 /// | `extend("x-per-node" = true)` | warns if a count or a list exceeds the nodes of the first role |
 /// | `extend("x-role" = "client")` | on a top-level key: warns if it is overridden for a node of another role |
 /// | `extend("x-cluster-wide" = true)` | on a top-level key: rejects an override for a single node |
@@ -377,6 +396,10 @@ pub trait Protocol: Sized + Debug + 'static {
     /// config's extension selects it. It has the same name, settings, roles and bugs. Not a stable API.
     #[doc(hidden)]
     const WRAPPER: Option<&'static crate::catalog::Entry> = None;
+    /// The number of leading event kinds that are part of the digest. A protocol can add later ones
+    /// without changing the digests of a release. Not a stable API.
+    #[doc(hidden)]
+    const DIGESTED_EVENTS: usize = usize::MAX;
     /// Whether reordered messages make the protocol slow. If so, `rehearsal new` configures FIFO
     /// links.
     const PREFERS_FIFO: bool = false;

@@ -31,7 +31,7 @@ pub use measured::TimedViolation;
 #[doc(hidden)]
 pub use narration::{Glossary, NarratedStep, Narration, StageOptions};
 pub use notation::readable;
-pub(crate) use notation::with_names;
+pub(crate) use notation::{with_names, write_node_id, write_with_names};
 #[doc(hidden)]
 pub use steady_state::{ResourceKind, ResourceUsage, SteadyState};
 pub use trace::{

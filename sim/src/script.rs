@@ -64,4 +64,9 @@ pub trait ScriptDriver {
     fn observed_run(&self) -> Option<ObservedRun> {
         None
     }
+    /// Runs a plan and returns the subtypes of its messages, for a protocol that has any. Unstable.
+    #[doc(hidden)]
+    fn subtypes_in(&self, _plan: &crate::plan::Plan) -> Vec<String> {
+        Vec::new()
+    }
 }

@@ -12,7 +12,7 @@ use crate::bug::BugInfo;
 use crate::extension::{self, Wrapper};
 use crate::metrics::MetricDefinitions;
 use crate::plan::{ErasedConfig, Plan};
-use crate::protocol::{Config, ConfigDiagnostic, NodeGroups, NodePosition, Protocol};
+use crate::protocol::{Config, ConfigDiagnostic, Message, NodeGroups, NodePosition, Protocol};
 use crate::time::Span;
 use crate::uses::Uses;
 use crate::vocabulary::{self, Vocabulary};
@@ -26,6 +26,7 @@ struct Capabilities {
     vocabulary: Vocabulary,
     input_tables: &'static [&'static str],
     prefers_fifo: bool,
+    has_subtypes: bool,
     metric_definitions: fn() -> MetricDefinitions,
     has_groups: bool,
     groups: fn(&ErasedConfig) -> Option<NodeGroups>,
@@ -64,6 +65,7 @@ pub(super) fn configure<P: Protocol>(table: &Value) -> Result<ErasedConfig, Conf
         vocabulary: P::VOCABULARY,
         input_tables: P::INPUT_TABLES,
         prefers_fifo: P::PREFERS_FIFO,
+        has_subtypes: P::Message::HAS_SUBTYPES,
         metric_definitions: MetricDefinitions::of::<P>,
         has_groups: P::Config::NODE_GROUPS.is_some(),
         groups: |config| Some(P::Config::NODE_GROUPS?(downcast_config(config))),
@@ -110,6 +112,11 @@ impl Entry {
     /// See [`Protocol::PREFERS_FIFO`].
     pub fn prefers_fifo(&self) -> bool {
         self.capabilities().is_some_and(|capabilities| capabilities.prefers_fifo)
+    }
+
+    /// See [`Message::HAS_SUBTYPES`].
+    pub fn has_subtypes(&self) -> bool {
+        self.capabilities().is_some_and(|capabilities| capabilities.has_subtypes)
     }
 
     /// See [`Protocol::define_metrics`].

@@ -49,6 +49,10 @@ pub struct Settings {
     /// takes the direct link even if a detour is faster. Not a stable API.
     #[doc(hidden)]
     pub has_round_trips: bool,
+    /// The message subtypes that faults and triggers select, at most 255. They are
+    /// numbered after the protocol's message kinds. Not a stable API.
+    #[doc(hidden)]
+    pub message_subtypes: Vec<String>,
 }
 
 /// One operation at a fixed time.

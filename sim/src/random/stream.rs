@@ -5,7 +5,7 @@ use std::fmt;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 
-use super::{Probability, Seed, scale, width};
+use super::{Keyed, KeyedPurpose, Probability, Seed, scale, width};
 use crate::time::{Span, SpanRange};
 
 /// The use of a random [`Stream`]. Streams with different purposes are independent.
@@ -140,6 +140,12 @@ impl Stream {
     /// Creates the stream for `purpose` and `owner`, positioned at its start.
     pub const fn new(seed: Seed, purpose: Purpose, owner: u32) -> Stream {
         Stream { seed, purpose, owner, skipped: 0, generator: None }
+    }
+
+    /// Returns 64 uniform bits that depend only on the seed, the owner and `key`, and not on the
+    /// position of the stream. They come from a link to a node that cannot exist.
+    pub(crate) fn keyed(&self, key: u32) -> u64 {
+        Keyed::new(self.seed).pair(KeyedPurpose::Delay, self.owner, u32::MAX, 0, key, 0)[0]
     }
 
     /// Returns the next 64 uniform bits.

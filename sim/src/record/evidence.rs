@@ -236,6 +236,13 @@ impl EvidenceWriter<'_> {
 }
 
 impl RunSummary {
+    /// Removes a property that examined nothing from the list of checks. Not a stable API.
+    #[doc(hidden)]
+    pub fn omit_if_unexercised(&mut self, property: &str) {
+        let start = [PREFIX, "property|", property, "|"].concat();
+        self.metrics.retain(|key, count| *count > 0 || !key.starts_with(&start));
+    }
+
     /// The metrics that the simulator and the protocol counted, without the stored evidence.
     pub fn counters(&self) -> impl Iterator<Item = (&str, i64)> {
         let all = self.metrics.iter().map(|(name, value)| (name.as_ref(), *value));

@@ -66,7 +66,7 @@ impl<'a, P: State> Engine<'a> for Simulation<'a, P> {
 
     fn record_steps(&mut self, recorder: Recorder) {
         self.traced.insert(Box::new(TraceState::new(self.nodes.len()))).recorder = Some(recorder);
-        // Enabling message triggers also makes deliveries set `last_delivery_sent`.
+        // Enabling message triggers also makes deliveries set `last_delivery`.
         self.env.faults.triggers.on_messages = true;
     }
 

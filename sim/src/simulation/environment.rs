@@ -1,7 +1,8 @@
 //! The state of a run outside its nodes: time, network, workload, faults, counters, digest and
 //! trace. None of it depends on the protocol's types.
 
-use std::fmt::{Debug, Write as _};
+use std::borrow::Cow;
+use std::fmt::Debug;
 use std::sync::Arc;
 
 use super::Digest;
@@ -22,11 +23,11 @@ use super::work::{BusyTimes, OutputLog};
 use super::workload::Workload;
 use super::{CompiledPlan, Faults};
 use crate::plan::{Plan, RunOptions};
-use crate::protocol::{NodeId, NodeStatus, Probe};
+use crate::protocol::{Message, NodeId, NodeStatus, Probe};
 use crate::random::{Keyed, Seed};
 use crate::record::{
     Detail, DropReason, FaultBand, FaultOccurrence, Health, MessageCounts, NodeFault, RowKind,
-    StatusChange, Violation, ViolationKind, Wait, with_names,
+    StatusChange, Violation, ViolationKind, Wait, with_names, write_with_names,
 };
 use crate::time::SimTime;
 use crate::uses::Uses;
@@ -71,6 +72,7 @@ pub(crate) struct ProtocolMetadata {
     pub(crate) protocol: &'static str,
     pub(crate) messages: &'static [&'static str],
     pub(crate) timers: &'static [&'static str],
+    pub(crate) digested_events: usize,
     /// The number of leading timer kinds that belong to an embedded protocol.
     pub(crate) embedded_timers: usize,
     pub(crate) operations: &'static [&'static str],
@@ -130,8 +132,10 @@ pub(crate) struct Environment {
     pub(crate) checksum: Option<Checksum>,
     /// Whether there is a tracer or a checksum.
     pub(crate) is_observed: bool,
-    /// When the latest delivered message was sent, if steps are recorded.
-    pub(crate) last_delivery_sent: Option<SimTime>,
+    /// When the latest delivered message was sent, and its subtype or kind, if steps are recorded.
+    pub(crate) last_delivery: Option<(SimTime, usize)>,
+    /// See [`Settings::message_subtypes`](crate::plan::Settings::message_subtypes).
+    pub(crate) subtypes: Vec<String>,
     pub(crate) seed: Seed,
     pub(crate) compiled: Arc<CompiledPlan>,
     pub(crate) metadata: ProtocolMetadata,
@@ -180,7 +184,8 @@ impl Environment {
             tracer: (trace_rows > 0 && !is_hashed).then(|| Tracer::new(trace_rows)),
             checksum: is_hashed.then(Checksum::default),
             is_observed: trace_rows > 0,
-            last_delivery_sent: None,
+            last_delivery: None,
+            subtypes: plan.settings().message_subtypes.clone(),
             seed,
             compiled,
             metadata,
@@ -206,7 +211,7 @@ impl Environment {
     #[inline(always)]
     pub(crate) fn digest_message(&mut self, tag: Tag, msg_id: MessageId, extra: u64) {
         self.digest.pair(self.now.0, msg_id.link | (tag as u64) << 56);
-        self.digest.pair(msg_id.which, extra);
+        self.digest.pair(msg_id.key(), extra);
     }
 
     /// Adds a dropped message to the digest and the trace. `why` encodes the reason in the digest.
@@ -244,6 +249,18 @@ impl Environment {
     /// Replaces the node IDs in a text with node names.
     pub(crate) fn with_node_names(&self, text: &str) -> String {
         with_names(text, &self.compiled.names).into_owned()
+    }
+
+    /// The index of a message's subtype among those that the plan names.
+    #[inline(always)]
+    pub(crate) fn subtype_of<M: Message>(&self, body: &M) -> Option<usize> {
+        let name = (M::HAS_SUBTYPES && !self.subtypes.is_empty()).then(|| body.subtype())??;
+        self.subtypes.iter().position(|known| known == name)
+    }
+
+    /// The number by which faults select a message most specifically: its subtype, or else its kind.
+    pub(crate) fn selector(&self, kind: usize, subtype: Option<usize>) -> usize {
+        subtype.map_or(kind, |subtype| self.metadata.messages.len() + subtype)
     }
 
     /// Formats a message ID, such as `n1->n2 AppendEntries#3`.
@@ -286,8 +303,8 @@ impl Environment {
     ) {
         match &mut self.checksum {
             Some(checksum) => checksum.add_debug(value),
-            None => self.trace_with(kind, node, detail, |payload| {
-                write!(payload, "{value:?}").expect("writing to a string succeeds");
+            None => self.trace_with(kind, node, detail, |payload, names| {
+                write_with_names(payload, value, names);
             }),
         }
     }
@@ -299,8 +316,11 @@ impl Environment {
         now: &PackedFields,
         before: &PackedFields,
     ) {
-        self.trace_with(RowKind::View, node, Detail::Plain, |payload| {
+        self.trace_with(RowKind::View, node, Detail::Plain, |payload, names| {
             now.pack_changes(before, payload);
+            if let Cow::Owned(named) = with_names(payload, names) {
+                *payload = named;
+            }
         });
     }
 
@@ -309,19 +329,13 @@ impl Environment {
         kind: RowKind,
         node: NodeId,
         detail: Detail,
-        write: impl FnOnce(&mut String),
+        write: impl FnOnce(&mut String, &[String]),
     ) {
         let Some(tracer) = &mut self.tracer else { return };
         let mut payload = std::mem::take(&mut tracer.buffer);
         payload.clear();
-        write(&mut payload);
-        tracer.add(
-            self.now.0,
-            kind,
-            Some(node),
-            detail,
-            &with_names(&payload, &self.compiled.names),
-        );
+        write(&mut payload, &self.compiled.names);
+        tracer.add(self.now.0, kind, Some(node), detail, &payload);
         tracer.buffer = payload;
     }
 

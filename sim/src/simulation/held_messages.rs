@@ -64,8 +64,8 @@ enum Stage {
 pub(crate) struct HeldMessages {
     slots: Vec<Option<HeldMessage>>,
     free: Vec<u32>,
-    /// The sequence and slot numbers of clogged messages. They are grouped by link and kind,
-    /// because a fault releases such a group together.
+    /// The sequence and slot numbers of clogged messages. They are grouped by link, kind and
+    /// subtype, because a fault releases such a group together.
     clogged: SortedMap<(u64, usize), Vec<(u64, u32)>>,
     clogged_so_far: u64,
 }
@@ -248,7 +248,10 @@ impl<'a> dyn Engine<'a> + '_ {
                 let HeldMessages { clogged, clogged_so_far, .. } = &mut env.held_messages;
                 *clogged_so_far += 1;
                 clogged
-                    .entry((msg_id.link, msg_id.kind()))
+                    .entry((
+                        msg_id.link,
+                        msg_id.kind() << 8 | msg_id.subtype().map_or(0, |it| it + 1),
+                    ))
                     .or_default()
                     .push((*clogged_so_far, number));
             }

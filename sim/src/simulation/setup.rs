@@ -120,6 +120,7 @@ fn metadata<P: Protocol>() -> ProtocolMetadata {
         protocol: P::NAME,
         messages: P::Message::KINDS,
         timers: P::Timer::KINDS,
+        digested_events: P::DIGESTED_EVENTS,
         embedded_timers: P::Timer::EMBEDDED,
         operations: <<P::Service as Service>::Operation as Operation>::KINDS,
         statuses: P::RANKS,

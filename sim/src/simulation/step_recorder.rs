@@ -92,10 +92,13 @@ impl Recorder {
                 env.stopped = true;
             }
         }
-        let sent_at = env.last_delivery_sent.take();
+        let (sent_at, selector) = env.last_delivery.take().unzip();
         let cause = match step_cause {
             StepCause::Boot => Cause::Boot,
-            StepCause::Message(from, kind) => Cause::Message(from, kind),
+            StepCause::Message(from, kind) => {
+                let subtype = selector.filter(|it| *it >= env.metadata.messages.len());
+                Cause::Message(from, subtype.unwrap_or(kind))
+            }
             StepCause::Timer(kind) => Cause::Timer(kind),
             StepCause::Call(kind) => Cause::Call(kind),
             _ => Cause::Other,
@@ -152,7 +155,9 @@ impl<P: State> Simulation<'_, P> {
         let mut record = None;
         for recorded in &self.buffer {
             match &recorded.effect {
-                Effect::Send { to, body } if *to != id => step.sent |= bit(body.kind()),
+                Effect::Send { to, body } if *to != id => {
+                    step.sent |= bit(self.env.selector(body.kind(), self.env.subtype_of(body)));
+                }
                 Effect::Note(event) => step.events |= bit(event.kind()),
                 Effect::Arm { timer, .. } => step.timers |= bit(timer.kind()),
                 Effect::Count { name, by: 1.. } => step.counters |= counter_bits(name),

@@ -244,6 +244,7 @@ impl<P: State> Simulation<'_, P> {
         }
         let env = &mut self.env;
         let (msg_id, samples) = env.network.assign_id(from, to, body.kind());
+        let msg_id = msg_id.with_subtype(env.subtype_of(&body));
         env.messages.sent += 1;
         env.digest_message(Tag::Send, msg_id, u64::from(body.size()));
         body.digest(&mut env.digest);
@@ -370,7 +371,8 @@ impl<P: State> Simulation<'_, P> {
             env.trace_delivery(msg_id, &body, receiver.wait_reason());
         }
         if self.env.faults.triggers.on_messages {
-            self.env.last_delivery_sent = Some(sent);
+            self.env.last_delivery =
+                Some((sent, self.env.selector(msg_id.kind(), msg_id.subtype())));
             self.engine().message_delivered(msg_id);
         }
         let input = Input::Message { from: msg_id.from(), body };
@@ -539,7 +541,9 @@ impl<P: State> Simulation<'_, P> {
     /// Passes a protocol event to the digest, the trace, the fault triggers and the invariants.
     pub(super) fn emit_event(&mut self, id: NodeId, event: &P::Event) {
         let env = &mut self.env;
-        env.digest(Tag::Note, u64::from(id.0), event.kind() as u64, 0);
+        if event.kind() < env.metadata.digested_events {
+            env.digest(Tag::Note, u64::from(id.0), event.kind() as u64, 0);
+        }
         if env.is_observed {
             self.trace_event(id, event);
         }

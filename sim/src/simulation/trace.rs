@@ -4,13 +4,14 @@
 mod citations;
 
 use std::collections::BTreeMap;
-use std::fmt::{Debug, Write as _};
+use std::fmt::Debug;
 
 use super::causes::Causes;
 use super::network::MessageId;
 use crate::protocol::NodeId;
 use crate::record::{
-    CallOutcome, CountdownLog, Detail, NewRow, Part, Row, RowKind, Trace, TraceRow, with_names,
+    CallOutcome, CountdownLog, Detail, NewRow, Part, Row, RowKind, Trace, TraceRow,
+    write_with_names,
 };
 
 /// Collects trace rows. Beyond the limit, it keeps the rows around the first fault (half of the
@@ -114,9 +115,9 @@ impl Tracer {
             self.push(new, &payload, cause);
         } else {
             if let Some(body) = body {
-                write!(payload, "{body:?}").expect("writing to a string succeeds");
+                write_with_names(&mut payload, body, names);
             }
-            self.push(new, &with_names(&payload, names), None);
+            self.push(new, &payload, None);
         }
         self.buffer = payload;
     }

@@ -18,6 +18,7 @@ impl<'a> ChainBuilder<'a, '_> {
             None => self.legacy_violation_row(),
         };
         match (detected, &violation.explanation) {
+            _ if violation.property == "message_storm" && self.add_storm() => {}
             _ if violation.kind == ViolationKind::Liveness => self.add_stall(),
             (Some(detected), _) => self.add_conflict(detected, citation.map(|it| &it.events[..])),
             (None, Some(history)) => self.add_history(&history.bars),

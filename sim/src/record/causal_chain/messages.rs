@@ -6,6 +6,7 @@ use rehearsal_core::sort::CompactSort;
 use rehearsal_core::sorted::{SortedMap, SortedSet};
 
 use super::provenance::Answer;
+use super::tokens::Tokens;
 use super::{ChainBuilder, Row, RowKind, first_best};
 
 /// The maximum number of late, duplicated or concurrent deliveries that are added to a chain.
@@ -46,6 +47,42 @@ impl<'a> ChainBuilder<'a, '_> {
         self.add_annotated(found);
     }
 
+    /// Handles an operation that was answered on a message older than the operation itself. Adds the
+    /// step during the operation that made the node wait for such a message: the one whose messages
+    /// resemble it most. Returns whether there is one.
+    pub(super) fn add_stale_input(&mut self, answer: &Answer<'a>) -> bool {
+        let Answer { call, output, input, .. } = *answer;
+        let is_older = |row: &Row<'_>| {
+            row.kind == RowKind::Deliver && self.send_of(row).is_some_and(|send| send.id < call.id)
+        };
+        let Some((input, id)) = input.filter(is_older).zip(call.call()) else { return false };
+        // The step on the chain in which the node asked for that message.
+        let request = self
+            .path_to(input)
+            .into_iter()
+            .find(|row| (row.kind, row.node) == (RowKind::Send, output.node));
+        let Some(request) = request else { return false };
+        let (kind, tokens) = (request.message().0, Tokens::of_row(&request));
+        let repetition = |step: &Row<'a>| {
+            let sends = self.effects(*step, RowKind::Send).filter(|it| it.message().0 == kind);
+            sends
+                .into_iter()
+                .find(|send| Tokens::of_row(send).values().any(|it| tokens.0.contains(it)))
+        };
+        let steps = self.between(call.id, input.id).filter(|row| row.node == output.node);
+        let step = first_best(&mut steps.filter(is_older), &|step| {
+            repetition(step).map_or(0, |send| 1 + tokens.similarity(&Tokens::of_row(&send)))
+        });
+        let Some((step, again)) = step.and_then(|step| Some((step, repetition(&step)?))) else {
+            return false;
+        };
+        let note = format!("sent before call {id} began");
+        let late = [step, input].map(|row| (row, self.irregularity(&row).unwrap_or_default()));
+        self.add(self.send_of(&step).into_iter().chain([again]));
+        self.add_annotated(late.into_iter().chain([(step, note.clone()), (input, note)]));
+        true
+    }
+
     /// Returns the late and duplicated messages that `node` received, highest latency first. If the
     /// node has a view, messages that did not change the view are omitted.
     fn irregular_deliveries(&self, deliveries: &[Row<'a>], node: Option<u32>) -> Vec<Row<'a>> {
@@ -82,7 +119,7 @@ impl<'a> ChainBuilder<'a, '_> {
 
     /// Returns the `Send` row of a delivered or dropped message, even if the message is a
     /// duplicate.
-    fn send_of(&self, row: &Row<'_>) -> Option<Row<'a>> {
+    pub(super) fn send_of(&self, row: &Row<'_>) -> Option<Row<'a>> {
         let mut causes = std::iter::successors(self.cause(row), |row| self.cause(row));
         causes.find(|row| row.kind != RowKind::Duplicate).filter(|row| row.kind == RowKind::Send)
     }

@@ -29,6 +29,7 @@ mod provenance;
 mod roles;
 mod stall;
 mod state;
+mod storm;
 mod tokens;
 
 use rehearsal_core::sorted::{SortedMap, SortedSet};
@@ -118,6 +119,7 @@ impl Record {
         };
         builder.add_anchors();
         if !builder.selected.is_empty() {
+            builder.add_last_election();
             let changes = Changes::of(&builder.past);
             builder.add_state_changes(&changes);
             let roles = builder.role_changes(changes.epoch_word);

@@ -17,7 +17,7 @@ pub(super) struct Answer<'a> {
     /// The first message that contains the result, or the reply if the caller answered locally.
     pub(super) output: Row<'a>,
     /// The message, call or timer that triggered the step.
-    input: Option<Row<'a>>,
+    pub(super) input: Option<Row<'a>>,
 }
 
 impl<'a> ChainBuilder<'a, '_> {
@@ -41,7 +41,9 @@ impl<'a> ChainBuilder<'a, '_> {
             let texts = self.irregularity(&source).into_iter().chain(label);
             self.add_annotated(texts.map(|text| (source, text)));
         }
-        self.add_irregular_messages(&answer, source);
+        if !self.add_stale_input(&answer) {
+            self.add_irregular_messages(&answer, source);
+        }
     }
 
     /// Finds the step that produced a result, skipping the nodes that only forwarded it.
@@ -75,8 +77,14 @@ impl<'a> ChainBuilder<'a, '_> {
         if required.is_empty() && fill_type.is_none() {
             return None;
         }
+        let is_other_request = |row: &Row<'a>| {
+            let sender = self.send_of(row).and_then(|send| self.cause(&send));
+            write.is_some()
+                && sender.is_some_and(|it| it.kind == RowKind::Call && Some(it) != write)
+        };
         let is_candidate = |row: &Row<'a>| {
             (row.kind, row.node) == (RowKind::Deliver, output.node)
+                && !is_other_request(row)
                 && Some(*row) != input
                 && fill_type.is_none_or(|name| name == row.message().0)
                 && contains_all(row, &required)

@@ -22,6 +22,22 @@ struct Transition<'a> {
 }
 
 impl<'a> ChainBuilder<'a, '_> {
+    /// If a leader violated an invariant, adds the messages of its election, unless the protocol
+    /// emits an event for that.
+    pub(super) fn add_last_election(&mut self) {
+        let Some(node) = self.anchors.first().and_then(|anchor| anchor.node) else { return };
+        let elected = self.transitions(node).into_iter().rfind(|it| it.changes_leadership);
+        let Some(Transition { input, leads: true, .. }) = elected else { return };
+        let is_shown = |row: &Row<'_>| self.selected.contains_key(&row.id);
+        if self.violation.explanation.is_none()
+            && input.id > self.start()
+            && !is_shown(&input)
+            && self.effects(input, RowKind::Note).next().is_none()
+        {
+            self.add(self.path_to(input));
+        }
+    }
+
     /// Returns the rows that show role changes, each with its annotation.
     pub(super) fn role_changes(&self, epoch_word: &str) -> Vec<(Row<'a>, String)> {
         if self.record.trace.statuses.is_empty() {

@@ -140,6 +140,7 @@ pub(crate) trait DynMessage: Any + Debug {
     fn boxed_clone(&self) -> Box<dyn DynMessage>;
     fn wire_size(&self) -> u32;
     fn values(&self) -> u64;
+    fn second_name(&self) -> Option<&str>;
     fn identifier(&self) -> u64;
     fn skips_connection(&self) -> bool;
     fn stream_id(&self) -> Option<StreamId>;
@@ -169,6 +170,10 @@ impl<M: Message> DynMessage for Slot<M> {
 
     fn values(&self) -> u64 {
         self.message().value_count()
+    }
+
+    fn second_name(&self) -> Option<&str> {
+        self.message().subtype()
     }
 
     fn wire_size(&self) -> u32 {
@@ -229,6 +234,12 @@ impl Clone for AnyMessage {
 // A method that kept its default would silently ignore the protocol's own.
 #[deny(clippy::missing_trait_methods)]
 impl Message for AnyMessage {
+    const HAS_SUBTYPES: bool = true;
+
+    fn subtype(&self) -> Option<&str> {
+        self.body.second_name()
+    }
+
     fn size(&self) -> u32 {
         self.body.wire_size()
     }

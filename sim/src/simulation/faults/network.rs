@@ -61,9 +61,15 @@ impl<'a> dyn Engine<'a> + '_ {
             some => Some((0..names.len()).map(|kind| some.contains(&kind)).collect()),
         };
         let (changed, metric, what) = self.describe_change(occurrence, change);
-        self.begin_network_fault(occurrence, Scope { ends, kinds }, changed);
+        let subtypes = scope.messages.iter().filter_map(|kind| kind.checked_sub(names.len()));
+        let subtypes = subtypes.collect();
+        self.begin_network_fault(occurrence, Scope { ends, kinds, subtypes }, changed);
         self.env_mut().count(metric, 1);
-        let messages: Vec<&str> = scope.messages.iter().map(|kind| names[*kind]).collect();
+        let name = |kind: &usize| match names.get(*kind) {
+            Some(name) => *name,
+            None => &self.env().subtypes[kind - names.len()],
+        };
+        let messages: Vec<&str> = scope.messages.iter().map(name).collect();
         let parts = [what, label, messages.join(" ")];
         let parts: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).collect();
         let kind = (change.kind(), fault_type(change));
@@ -246,7 +252,7 @@ impl<'a> dyn Engine<'a> + '_ {
         if clogs {
             let flags = self.node_flags(&[node]);
             let ends = vec![(Some(flags.clone()), None), (None, Some(flags))];
-            let scope = Scope { ends, kinds: None };
+            let scope = Scope { ends, ..Scope::default() };
             self.env_mut().network.change_part(occurrence, node, scope, Change::Clog);
         } else {
             self.env_mut().network.heal_part(occurrence, node);

@@ -118,8 +118,15 @@ impl Triggers {
 /// An event that can trigger a fault or the stop condition.
 enum TriggerEvent<'a> {
     Noted(usize),
-    Sent { kind: usize, to: NodeId },
-    Delivered { kind: usize, from: NodeId },
+    /// `kinds` has the message's kind, and its subtype or the kind again.
+    Sent {
+        kinds: [usize; 2],
+        to: NodeId,
+    },
+    Delivered {
+        kinds: [usize; 2],
+        from: NodeId,
+    },
     Rank(&'a str),
     SyncBegins,
 }
@@ -132,13 +139,13 @@ impl TriggerEvent<'_> {
             (TriggerEvent::Noted(a), Occurrence::Noted { kind, on }) => {
                 a == kind && among(on, node)
             }
-            (TriggerEvent::Sent { kind: a, to: b }, Occurrence::Sent { kind, from, to }) => {
-                a == kind && among(from, node) && among(to, *b)
+            (TriggerEvent::Sent { kinds, to: b }, Occurrence::Sent { kind, from, to }) => {
+                kinds.contains(kind) && among(from, node) && among(to, *b)
             }
             (
-                TriggerEvent::Delivered { kind: a, from: b },
+                TriggerEvent::Delivered { kinds, from: b },
                 Occurrence::Delivered { kind, from, to },
-            ) => a == kind && among(from, *b) && among(to, node),
+            ) => kinds.contains(kind) && among(from, *b) && among(to, node),
             (TriggerEvent::Rank(a), Occurrence::Rank { rank, on }) => a == rank && among(on, node),
             (TriggerEvent::SyncBegins, Occurrence::SyncBegins { on }) => among(on, node),
             _ => false,
@@ -289,14 +296,14 @@ impl<'a> dyn Engine<'a> + '_ {
 
     #[cold]
     pub(in crate::simulation) fn message_sent(&mut self, msg_id: MessageId) {
-        let (kind, to) = (msg_id.kind(), msg_id.to());
-        self.check_triggers(&TriggerEvent::Sent { kind, to }, msg_id.from());
+        let kinds = [msg_id.kind(), self.env().selector(msg_id.kind(), msg_id.subtype())];
+        self.check_triggers(&TriggerEvent::Sent { kinds, to: msg_id.to() }, msg_id.from());
     }
 
     #[cold]
     pub(in crate::simulation) fn message_delivered(&mut self, msg_id: MessageId) {
-        let (kind, from) = (msg_id.kind(), msg_id.from());
-        self.check_triggers(&TriggerEvent::Delivered { kind, from }, msg_id.to());
+        let kinds = [msg_id.kind(), self.env().selector(msg_id.kind(), msg_id.subtype())];
+        self.check_triggers(&TriggerEvent::Delivered { kinds, from: msg_id.from() }, msg_id.to());
     }
 
     /// Checks the triggers after a node has changed its role.

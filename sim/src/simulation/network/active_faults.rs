@@ -38,6 +38,8 @@ pub(crate) struct Scope {
     pub(crate) ends: Vec<(NodeSet, NodeSet)>,
     /// One flag per message kind. `None` means all kinds.
     pub(crate) kinds: Option<Vec<bool>>,
+    /// The subtypes that are covered even if their kind is not.
+    pub(crate) subtypes: Vec<usize>,
 }
 
 impl Scope {
@@ -54,7 +56,8 @@ impl Scope {
     #[inline(never)]
     fn selects(&self, msg_id: MessageId) -> bool {
         self.contains_link(msg_id.from(), msg_id.to())
-            && self.kinds.as_ref().is_none_or(|kinds| kinds[msg_id.kind()])
+            && (self.kinds.as_ref().is_none_or(|kinds| kinds[msg_id.kind()])
+                || msg_id.subtype().is_some_and(|subtype| self.subtypes.contains(&subtype)))
     }
 
     pub(super) fn contains_link(&self, from: NodeId, to: NodeId) -> bool {

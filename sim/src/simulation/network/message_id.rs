@@ -10,8 +10,8 @@ use crate::protocol::NodeId;
 pub(crate) struct MessageId {
     /// `from` (32 bits), `to` (32).
     pub(crate) link: u64,
-    /// `nth` (32 bits), `kind` (16), zeros (8), `hop` (7), `copy` (1). `hop` is nonzero only in
-    /// random keys.
+    /// `nth` (32 bits), `kind` (16), the subtype plus one (8), `hop` (7), `copy` (1). `hop` is
+    /// nonzero only in random keys.
     pub(crate) which: u64,
 }
 
@@ -35,6 +35,20 @@ impl MessageId {
     }
     pub(super) fn kind_number(self) -> u16 {
         (self.which >> 16) as u16
+    }
+    /// The message's subtype, as an index into those that the plan names.
+    pub(crate) fn subtype(self) -> Option<usize> {
+        usize::from((self.which >> 8) as u8).checked_sub(1)
+    }
+    #[inline(always)]
+    pub(crate) fn with_subtype(self, subtype: Option<usize>) -> MessageId {
+        let number = subtype.and_then(|subtype| u8::try_from(subtype + 1).ok()).unwrap_or(0);
+        MessageId { which: self.which | u64::from(number) << 8, ..self }
+    }
+    /// `which` without the subtype, for digests and random numbers.
+    #[inline(always)]
+    pub(crate) fn key(self) -> u64 {
+        self.which & !0xff00
     }
     pub(crate) fn nth(self) -> u32 {
         (self.which >> 32) as u32

@@ -382,6 +382,6 @@ impl Network {
     fn draw(&self, purpose: KeyedPurpose, msg_id: MessageId) -> [u64; 2] {
         let [from, to] =
             [msg_id.from(), msg_id.to()].map(|node| u64::from(self.rng_keys[node.index()]));
-        self.keyed.pair_packed(purpose, from << 32 | to, msg_id.which)
+        self.keyed.pair_packed(purpose, from << 32 | to, msg_id.key())
     }
 }

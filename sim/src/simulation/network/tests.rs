@@ -353,7 +353,7 @@ fn begin(network: &mut Network, fault: usize, what: &Move) {
                 Degradation::Corrupt(probability) => Change::Corrupt(*probability),
                 Degradation::Burst(burst) => Change::Burst(*burst),
             };
-            network.change(fault, Scope { ends, kinds: kinds.clone() }, change);
+            network.change(fault, Scope { ends, kinds: kinds.clone(), ..Scope::default() }, change);
         }
         Move::Send { .. } | Move::Wait(_) | Move::Heal(_) => unreachable!("the move is a fault"),
     }

@@ -78,10 +78,11 @@ impl<'a> dyn Engine<'a> + '_ {
             }
             None => (env.metadata.messages.len(), HEADER_BYTES),
         };
+        let subtype = message.and_then(|message| env.held_messages.id_of(message).subtype());
         let is_scripted = env.is_scripted && !env.network.is_cut(from, to);
         let kind = u16::try_from(kind).expect("a protocol has few kinds of messages");
         let (nth, _) = self.transport().sent.increment(from.0, to.0, kind);
-        let msg_id = MessageId::new(from, to, kind, nth);
+        let msg_id = MessageId::new(from, to, kind, nth).with_subtype(subtype);
         self.env_mut().network.observe_message(msg_id);
         let number = self.add_packet(msg_id, bytes);
         let transport = self.transport();
