@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::parse::{ParseError, Problem, Segment, parse};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -19,6 +20,8 @@ const MAX_ERRORS: usize = 50;
 pub(crate) struct LoadContext<'a> {
     pub(crate) tree: &'a Tree,
     pub(crate) findings: Vec<Finding>,
+    /// The message subtypes that faults and triggers have named so far.
+    pub(crate) subtypes: Vec<String>,
 }
 
 /// A deserialization error: the path within the section, and the text of a [`Problem`].
@@ -29,7 +32,18 @@ pub(crate) struct DeserializeError {
 
 impl<'a> LoadContext<'a> {
     pub(crate) fn new(tree: &'a Tree) -> LoadContext<'a> {
-        LoadContext { tree, findings: Vec::new() }
+        LoadContext { tree, findings: Vec::new(), subtypes: Vec::new() }
+    }
+
+    /// The number by which a fault or trigger selects the messages with this name. If the protocol
+    /// has subtypes, any name that is not a kind is one of those.
+    pub(crate) fn message_selector(&mut self, entry: &Entry, name: &str) -> Option<usize> {
+        let mut known = entry.messages.iter().copied().chain(self.subtypes.iter().map(|it| &**it));
+        let next = entry.messages.len() + self.subtypes.len();
+        known.position(|known| known == name).or_else(|| {
+            let is_new = entry.has_subtypes() && self.subtypes.len() < usize::from(u8::MAX);
+            is_new.then(|| self.subtypes.push(name.to_owned())).map(|()| next)
+        })
     }
 
     pub(crate) fn report(&mut self, finding: Finding) {

@@ -118,6 +118,7 @@ pub(crate) fn plan(
         laws: PlanCache::default(),
     };
     *plan.settings_mut() = settings;
+    plan.settings_mut().message_subtypes = std::mem::take(&mut ctx.subtypes);
     plan.fault_check_mut().optional = optional;
     Some((plan, *entry))
 }

@@ -154,7 +154,7 @@ fn link(
     has_bandwidth: bool,
 ) -> Option<Vec<LinkRule>> {
     let messages = match &table.messages {
-        Some(names) => message_types(ctx, entry, names, &at.key("messages"))?,
+        Some(names) => message_types(ctx, (entry, false), names, &at.key("messages"))?,
         None => Vec::new(),
     };
     let ends = ends(ctx, cluster, at, table)?;
@@ -195,16 +195,18 @@ fn link(
     Some(ends.into_iter().map(|(from, to)| LinkRule { from, to, ..rule.clone() }).collect())
 }
 
-/// Resolves the names of message types to their indexes in the protocol's list.
+/// Resolves the names of message types to their indexes in the protocol's list. A fault may also
+/// name subtypes.
 pub(super) fn message_types(
     ctx: &mut LoadContext<'_>,
-    entry: &Entry,
+    (entry, is_fault): (&Entry, bool),
     names: &Names,
     path: &Path,
 ) -> Option<Vec<usize>> {
     let mut kinds = Vec::new();
     for (name, at) in with_paths(names, path) {
-        match entry.messages.iter().position(|kind| *kind == name) {
+        match ctx.message_selector(entry, name).filter(|it| is_fault || *it < entry.messages.len())
+        {
             Some(kind) if kinds.contains(&kind) => {
                 ctx.report(diagnose::duplicate_name(ctx.site(&at), name));
                 return None;

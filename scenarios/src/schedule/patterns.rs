@@ -4,11 +4,14 @@
 //! A schedule has a few patterns instead of mixing all kinds of fault, because a deep bug usually
 //! needs the same fault several times and little else (Groce et al. 2012, "Swarm testing").
 
+use rehearsal_sim::distribution::Distribution;
 use rehearsal_sim::observe::{Cause, Step};
-use rehearsal_sim::plan::{Occurrence, Target};
+use rehearsal_sim::plan::{Change, LinkSelector, Occurrence, Scope, Target};
 use rehearsal_sim::protocol::NodeId;
+use rehearsal_sim::random::Probability;
+use rehearsal_sim::time::Span;
 
-use super::{Action, Generator, Injection, Kind, Site};
+use super::{Action, Generator, Injection, Kind, Site, Space, mixture, network};
 
 /// A schedule that lasts until `heal` gets up to this many more patterns than a short one.
 const EXTRA_PATTERNS: u64 = 12;
@@ -56,6 +59,34 @@ impl Generator<'_> {
                 (1, self.space.max_times, if self.rng.percent(30) { 0 } else { delay });
         }
         Some(())
+    }
+
+    /// Delays copies of the messages to one node, then cuts that node off or restarts it while the
+    /// copies arrive. It then acts on old messages after the others have moved on.
+    pub fn late_copies(&mut self) -> Option<()> {
+        let Space { heal, latency, ref kinds, .. } = *self.space;
+        let faults = [(Kind::Partition, 6), (Kind::OneWay, 1), (Kind::Crash, 2)];
+        let kind =
+            self.rng.weighted(faults.into_iter().filter(|(kind, _)| kinds.contains(kind)))?;
+        let node = self.permitted_node(kind).filter(|_| kinds.contains(&Kind::Jitter))?;
+        let (start, window) = (self.rng.below(heal / 3), self.rng.log_uniform(heal / 16, heal / 4));
+        let mut site = Site::new(start + window, node);
+        if self.space.has_leader() && self.may_hit_any(kind) && self.rng.percent(70) {
+            site.target = Target::Leader;
+        }
+        let longest = self.rng.log_uniform((heal - site.at) / 3, heal - site.at);
+        let usual =
+            Distribution::Uniform { from: Span(latency / 2), to: Span(latency * 3 / 2 + 1) };
+        let late = Distribution::Uniform { from: Span(window), to: Span(longest.max(window)) };
+        let duplicate =
+            kinds.contains(&Kind::Duplicate).then_some(Change::Duplicate(Probability::ALWAYS));
+        for change in duplicate.into_iter().chain([Change::Latency(mixture(usual, late, 6))]) {
+            let ends = LinkSelector::Directed { from: Vec::new(), to: vec![site.target.clone()] };
+            let action = Action::Period(network(change, Scope { ends, messages: Vec::new() }));
+            self.schedule.injections.push(Injection { start, end: site.at, action, signal: None });
+        }
+        let length = if kind == Kind::Crash { self.length(kind, window) } else { heal - site.at };
+        self.inject(kind, &site, length)
     }
 
     /// Chooses one of the roles that nodes report at run time, usually `leader`.

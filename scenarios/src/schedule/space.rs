@@ -55,6 +55,12 @@ impl Space {
         }
     }
 
+    /// Lets faults select the message subtypes that the plan names. `names` has the protocol's
+    /// message kinds, followed by those.
+    pub fn set_message_names(&mut self, names: &'static [&'static str]) {
+        self.entry.messages = names;
+    }
+
     /// The largest fault budget that leaves a majority of the servers available, but at least 1.
     pub fn minority(&self) -> u32 {
         u32::try_from(self.servers().len().saturating_sub(1) / 2).map_or(1, |count| count.max(1))

@@ -31,6 +31,15 @@ pub(super) fn select(faults: &[Table], kept: &[usize]) -> Vec<Table> {
     kept.iter().map(|index| faults[*index].clone()).collect()
 }
 
+/// Removes the faults that did not occur before the violation.
+pub(super) fn remove_idle_faults(search: &mut ShrinkSearch<'_>) {
+    let (at, occurrences) = (search.violation().at_ns, &search.best.record.strikes);
+    let acted = occurrences.iter().filter(|it| it.from_ns <= at).map(|it| it.fault);
+    let faults = search.best.candidate.faults();
+    let kept = Vec::from_iter(BTreeSet::from_iter(acted).range(..faults.len()).copied());
+    search.attempt(&search.best.candidate.with_faults(select(&faults, &kept)));
+}
+
 /// Tries to remove all faults of one type at once, for each type.
 pub(super) fn remove_fault_types(search: &mut ShrinkSearch<'_>) {
     let kinds: BTreeSet<&str> = search.best.candidate.faults().iter().filter_map(kind).collect();

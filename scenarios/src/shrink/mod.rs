@@ -238,33 +238,49 @@ const MAX_ROUNDS: u32 = 32;
 fn run_passes(search: &mut ShrinkSearch<'_>) {
     let is_measured = search.goal.kind == ViolationKind::Expectation;
     let budget = search.budget;
-    if !is_measured && search.size().operations > 1 {
-        // Operations are removed last, since faults are easier to remove under a dense workload.
-        // A third of the budget is reserved for that.
-        let [runs, events] = [budget.runs, budget.events].map(|all| all - all / 3);
+    // Each phase may use the budget up to this many twelfths, so that a slow one leaves some for the
+    // others. Returns whether the phase before was cut short.
+    let allow = |search: &mut ShrinkSearch<'_>, twelfths: u64| {
+        let [runs, events] =
+            [budget.runs, budget.events].map(|all| all - all / 12 * (12 - twelfths));
         search.budget = Budget { runs, events };
-    }
+        search.ended.take_if(|ended| *ended == StopReason::Budget).is_some()
+    };
+    // Operations are removed last, since faults are easier to remove under a dense workload.
+    let has_operations = !is_measured && search.size().operations > 1;
+    allow(search, if has_operations { 7 } else { 10 });
     if !is_measured && search.control == Some(Control::FailsAlike) {
         search.attempt_without(&["bug"]);
     }
     settings::remove_other_expectations(search);
+    faults::remove_idle_faults(search);
     if !is_measured {
         settings::shorten_run(search);
     }
     faults::remove_fault_types(search);
+    settings::remove_noise(search);
     faults::remove_faults(search);
     expansion::expand(search);
     windows::force_probabilities(search);
     repeat_passes(search, is_measured);
+    let mut is_unfinished = allow(search, 10);
+    while !is_measured
+        && (operations::remove_operations(search) || std::mem::take(&mut is_unfinished))
+    {
+        repeat_passes(search, is_measured);
+        is_unfinished = false;
+    }
+    is_unfinished |= allow(search, 12);
+    // Rounding takes many runs and rarely enables another reduction, so it comes last.
+    times::round_times(search);
+    faults::remove_faults(search);
     if !is_measured {
-        search.budget = budget;
-        let mut is_unfinished =
-            search.ended.take_if(|ended| *ended == StopReason::Budget).is_some();
-        while operations::remove_operations(search) || is_unfinished {
-            repeat_passes(search, is_measured);
-            is_unfinished = false;
-        }
+        settings::shorten_run(search);
         workload::remove_unused_keys(search);
+    }
+    faults::sort_by_time(search);
+    if is_unfinished {
+        search.ended.get_or_insert(StopReason::Budget);
     }
 }
 
@@ -295,7 +311,6 @@ fn repeat_passes(search: &mut ShrinkSearch<'_>, is_measured: bool) {
         faults::reduce_counts(search);
         faults::remove_pairs(search);
         faults::try_other_seeds(search);
-        times::round_times(search);
         faults::sort_by_time(search);
         if !is_measured {
             settings::shorten_run(search);

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::Plan;
 use rehearsal_sim::record::{Record, Violation};
+use serde_json::json;
 
 use super::candidate::Candidate;
 use super::{Budget, Runner, ShrinkCost, Size, StopReason};
@@ -108,6 +109,10 @@ impl<'a> ShrinkSearch<'a> {
         Some(Control::of(&record.head, &self.goal))
     }
 
+    pub(super) fn is_storm(&self) -> bool {
+        self.goal.property == "message_storm"
+    }
+
     /// Returns the violation in `record` that matches the original one, if any.
     fn reproduced<'r>(&self, record: &'r Record) -> Option<&'r Violation> {
         record.head.violations.iter().find(|one| is_same_failure(one, &self.goal))
@@ -128,6 +133,13 @@ impl<'a> ShrinkSearch<'a> {
     ) -> bool {
         if self.ended.is_some() || *candidate == self.best.candidate {
             return false;
+        }
+        // These are guarantees that the protocol may rely on. Without them, there are more faults.
+        for (key, guarantee) in [("order", json!("fifo")), ("connections", json!(true))] {
+            let has = |candidate: &Candidate| candidate.get(&["network", key]) == Some(&guarantee);
+            if has(&self.best.candidate) && !has(candidate) {
+                return false;
+            }
         }
         let text = candidate.text();
         if self.tried.contains(&text) {
@@ -168,7 +180,7 @@ impl<'a> ShrinkSearch<'a> {
         text: &str,
         is_smaller: impl Fn(&Best, &Best) -> bool,
     ) -> bool {
-        let Ok(loaded) = load_candidate(text, self.name, self.catalog) else {
+        let Ok(mut loaded) = load_candidate(text, self.name, self.catalog) else {
             return false;
         };
         // A corrected program may depend on the names of its nodes.
@@ -181,10 +193,16 @@ impl<'a> ShrinkSearch<'a> {
         if !self.has_budget() {
             return false;
         }
+        // A candidate may start a message storm, which would use up the budget in one run.
+        let limit = loaded.plan.limits.in_flight;
+        if !self.is_storm() {
+            loaded.plan.limits.in_flight = limit.min(self.best.record.head.messages.sent + 1_000);
+        }
         let Some(record) = self.runner.run(&loaded.plan) else {
             self.ended = Some(StopReason::Stopped);
             return false;
         };
+        loaded.plan.limits.in_flight = limit;
         self.charge(&record);
         if self.reproduced(&record).is_none() {
             return false;

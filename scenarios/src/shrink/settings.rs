@@ -42,6 +42,15 @@ pub(super) fn remove_other_expectations(search: &mut ShrinkSearch<'_>) {
     }
 }
 
+/// Removes the network's random loss and duplication. Runs are then cheaper, and depend less on the
+/// exact sequence of messages.
+pub(super) fn remove_noise(search: &mut ShrinkSearch<'_>) {
+    for key in ["duplicate", "loss"] {
+        search.attempt_without(&["network", key]);
+    }
+    replace_with_median(search, &["network", "latency"]);
+}
+
 /// Shortens the run, so that it ends at a round time soon after the violation.
 pub(super) fn shorten_run(search: &mut ShrinkSearch<'_>) {
     let at = search.violation().at_ns;
@@ -83,13 +92,16 @@ fn with_duration(candidate: &Candidate, nanos: u64) -> Candidate {
 
 /// Tries to remove whole tables, then individual keys, and simplifies the values that remain.
 pub(super) fn reset_to_defaults(search: &mut ShrinkSearch<'_>) {
+    // A storm would take much longer to reach the default limit.
+    let is_storm = search.is_storm();
+    let is_skipped = |name: &str| SKIPPED_KEYS.contains(&name) || (is_storm && name == "limits");
     for name in search.best.candidate.keys() {
-        if !SKIPPED_KEYS.contains(&name.as_str()) {
+        if !is_skipped(&name) {
             search.attempt_without(&[&name]);
         }
     }
     for name in search.best.candidate.keys() {
-        if SKIPPED_KEYS.contains(&name.as_str()) {
+        if is_skipped(&name) {
             continue;
         }
         for key in search.best.candidate.keys_of(&[&name]) {

@@ -65,7 +65,7 @@ pub(super) fn condition_fault(
         _ => ends(ctx, env, at, table).map(|ends| Scope { ends, messages: Vec::new() }),
     };
     let messages = match &table.messages {
-        Some(names) => message_types(ctx, env.entry, names, &at.key("messages"))?,
+        Some(names) => message_types(ctx, (env.entry, true), names, &at.key("messages"))?,
         None => Vec::new(),
     };
     let change = match kind {

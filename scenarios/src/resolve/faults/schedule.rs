@@ -133,7 +133,10 @@ fn occurrence(
         (nodes(&on.node, "node")?, nodes(&on.from, "from")?, nodes(&on.to, "to")?);
     let mut index = |name: &Option<String>, known: &[&str], kind: &str| {
         let name = name.as_deref().unwrap_or_default();
-        let found = known.iter().position(|known| *known == name);
+        let found = match kind {
+            "message" => ctx.message_selector(entry, name),
+            _ => known.iter().position(|known| *known == name),
+        };
         if found.is_none() {
             let site = ctx.site(&path.key(what));
             ctx.report(diagnose::unknown_protocol_item(site, name, kind, known));
