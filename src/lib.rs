@@ -152,7 +152,7 @@ pub mod prop;
 #[doc(inline)]
 pub use rehearsal_experiments::{
     assert_linearizable, assertions, authoring, check, check_file, essentials, exhaustive, guided,
-    prelude, replay_file, replay_point, script, shrink, shrink_loaded, try_check,
+    prelude, replay_file, replay_point, replicated_log, script, shrink, shrink_loaded, try_check,
 };
 
 #[doc(hidden)]

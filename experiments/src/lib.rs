@@ -42,6 +42,7 @@
 //! | To | Use |
 //! |---|---|
 //! | Write and test a protocol | [`essentials`] |
+//! | Test a Raft or Paxos library | [`replicated_log`] |
 //! | Run a fixed scenario with many seeds | [`check`], [`check_file`] |
 //! | Debug one run | [`replay_file`], and the feature `html` for a page that replays a failure |
 //! | Choose every step of a run | [`script`] |
@@ -63,6 +64,7 @@ pub mod exhaustive;
 // The former name of `guided`, which is stable too.
 #[doc(hidden)]
 pub mod explore;
+mod findings;
 mod overtime;
 mod page;
 mod planted;
@@ -70,6 +72,7 @@ mod planted;
 pub mod prop;
 mod property;
 mod replay;
+pub mod replicated_log;
 mod reproduce;
 pub mod script;
 
@@ -100,6 +103,8 @@ pub mod host;
 #[cfg(feature = "full")]
 #[doc(hidden)]
 pub mod hunt;
+#[doc(hidden)]
+pub mod panics;
 #[doc(hidden)]
 pub mod progress;
 #[doc(hidden)]

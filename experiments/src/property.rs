@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::io::Write as _;
 
-use rehearsal_scenarios::shrink::{Budget, Runner, ShrinkError, Shrunk};
+use rehearsal_scenarios::shrink::{Budget, Runner, ShrinkError, Shrunk, StopReason};
 use rehearsal_scenarios::{Loaded, Request, Variants, load_all, load_all_text, load_text};
 use rehearsal_sim::catalog::Entry;
 #[cfg(feature = "prop")]
@@ -18,7 +18,7 @@ use crate::overtime::{Overtime, continue_stalled, violates_progress};
 use crate::planted::is_bug_search;
 pub(crate) use crate::reproduce::Source;
 use crate::text::{counted, escape_controls, plain};
-use crate::{page, violations};
+use crate::{page, panics, violations};
 
 /// The environment variable that sets the shrinking budget of a failed test.
 const SHRINK_RUNS: &str = "REHEARSAL_SHRINK_RUNS";
@@ -148,21 +148,25 @@ pub(crate) fn is_spin(violation: &Violation) -> bool {
     violation.kind == ViolationKind::Panic && violation.property == "livelock"
 }
 
-/// The shrinking budget of a failed test. It is small because proptest reruns failures many times.
-pub(crate) fn budget(violation: &Violation) -> Budget {
+/// The shrinking budget of a failed test. It is small if the test has a planted bug, and so is meant
+/// to fail.
+pub(crate) fn budget(violation: &Violation, has_bug: bool) -> Budget {
     let runs = match std::env::var(SHRINK_RUNS) {
         Ok(text) if !text.is_empty() => {
             text.parse().unwrap_or_else(|_| panic!("{SHRINK_RUNS} is not a number: {text:?}"))
         }
         _ if is_spin(violation) => 12,
-        _ => 600_u64,
+        _ if has_bug => 600,
+        _ => 6_000_u64,
     };
     Budget { runs, events: runs.max(600).saturating_mul(1_000) }
 }
 
 /// A line that explains how to raise the budget; empty unless shrinking used it up.
 pub(crate) fn budget_hint(small: &Shrunk, budget: Budget) -> String {
-    if small.spent.runs < budget.runs && small.spent.events < budget.events {
+    if small.ended != StopReason::Budget
+        || (small.spent.runs * 2 < budget.runs && small.spent.events * 2 < budget.events)
+    {
         return String::new();
     }
     let more = budget.runs.max(1).saturating_mul(10);
@@ -172,7 +176,7 @@ pub(crate) fn budget_hint(small: &Shrunk, budget: Budget) -> String {
 /// The minimized scenario as part of a failure message; empty if there is none.
 fn smaller(loaded: &Loaded, head: &RunSummary, search: Search<'_>) -> String {
     let Some(catalog) = search else { return String::new() };
-    let budget = budget(&head.violations[0]);
+    let budget = budget(&head.violations[0], is_bug_search(&loaded.plan));
     let Ok(small) = shrink_failure(loaded, head.seed, catalog, budget) else {
         return String::new();
     };
@@ -243,11 +247,12 @@ fn check_points(
 ) -> Result<(), String> {
     let mut reason = None;
     if let [only] = variants.points.as_slice() {
-        reason = check_seeds(only, seeds, source, search)?;
+        reason = panics::quietly(|| check_seeds(only, seeds, source, search))?;
     } else {
         let seeds: Vec<u64> = seeds.collect();
         for loaded in &variants.points {
-            reason = reason.or(check_seeds(loaded, &mut seeds.iter().copied(), source, search)?);
+            let check = || check_seeds(loaded, &mut seeds.iter().copied(), source, search);
+            reason = reason.or(panics::quietly(check)?);
         }
     }
     let Some(reason) = reason else { return Ok(()) };
@@ -340,5 +345,12 @@ pub(crate) fn failure(entry: &Entry, plan: &Plan, head: &RunSummary) -> String {
 
 /// Describes the violations in `head`, with the causal chains of a traced run.
 pub(crate) fn describe(head: &RunSummary, traced: &Record) -> String {
-    format!("{}\n{}", name(head), plain(&violations::for_test(traced, &head.violations)))
+    let (mut found, mut backtrace) = (head.violations.clone(), String::new());
+    if let Some(panic) = panics::take_last()
+        && let Some(violation) = found.iter_mut().find(|violation| panic.is(violation))
+    {
+        violation.message += &format!(" (at {})", panic.location);
+        backtrace = panic.backtrace();
+    }
+    format!("{}\n{}{backtrace}", name(head), plain(&violations::for_test(traced, &found)))
 }

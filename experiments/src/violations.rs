@@ -39,6 +39,11 @@ fn with_chains(
         out.push('\n');
         let title = record.head.property_title(&one.property);
         violation(&mut out, &title, one, code).expect("writing to a String cannot fail");
+        if let Some(cycle) =
+            (one.property == "message_storm").then(|| record.message_cycle()).flatten()
+        {
+            out += &format!("  cycle:    {cycle}\n");
+        }
         let mut chain = record.chain_steps(one);
         chain.retain(|step| step.row.kind != RowKind::Violation);
         if !chain.is_empty() {

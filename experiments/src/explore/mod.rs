@@ -3,6 +3,8 @@
 pub(crate) mod engine;
 mod guided;
 
+use std::time::Duration;
+
 use rehearsal_scenarios::Loaded;
 use rehearsal_sim::plan::RunOptions;
 use rehearsal_sim::record::{Record, RunVerdict};
@@ -32,13 +34,17 @@ pub struct Guided {
     seed: Option<u64>,
     runs: u64,
     options: Options,
+    time_budget: Option<Duration>,
+    keeps_going: bool,
+    accepted: &'static [&'static str],
 }
 
 impl Default for Guided {
     fn default() -> Guided {
         let check_budget = RunOptions::QUIET.check_budget;
         let options = Options { jobs: None, check_budget, progress: |_| Box::new(()) };
-        Guided { seed: None, runs: Guided::DEFAULT_RUNS, options }
+        let (seed, time_budget, keeps_going, accepted) = Default::default();
+        Guided { seed, runs: Guided::DEFAULT_RUNS, options, time_budget, keeps_going, accepted }
     }
 }
 
@@ -54,6 +60,23 @@ impl Guided {
     /// Limits the number of runs.
     pub fn runs(self, runs: u64) -> Guided {
         Guided { runs, ..self }
+    }
+
+    /// Also ends the search after this much real time. The number of runs then depends on the machine.
+    pub fn time_budget(self, budget: Duration) -> Guided {
+        Guided { time_budget: Some(budget), ..self }
+    }
+
+    /// Continues after a violation, and returns each distinct one once: a violated property, or a
+    /// panic with its message.
+    pub fn keep_going(self) -> Guided {
+        Guided { keeps_going: true, ..self }
+    }
+
+    /// Accepts known failures. A name is a property, such as `message_storm`, or a property and a
+    /// part of its message, such as `panicked: out of range`.
+    pub fn accept(self, names: &'static [&'static str]) -> Guided {
+        Guided { accepted: names, ..self }
     }
 
     /// Sets the number of threads. The default is one per core.
@@ -73,7 +96,17 @@ impl Guided {
     /// Fails if generated settings conflict with the scenario, or if a violation does not
     /// reproduce because the protocol is not deterministic.
     pub fn search(self, scenario: &Loaded) -> Result<Exploration, SearchError> {
-        guided::search(scenario, self.seed.unwrap_or(scenario.plan.seed), self.runs, self.options)
+        self.search_and_watch(scenario, &mut |_| {})
+    }
+
+    /// Like [`Guided::search`], and calls `watch` with the result so far after each run.
+    #[doc(hidden)]
+    pub fn search_and_watch(
+        self,
+        scenario: &Loaded,
+        watch: &mut dyn FnMut(&Exploration),
+    ) -> Result<Exploration, SearchError> {
+        guided::search(scenario, self, watch)
     }
 }
 
@@ -93,6 +126,10 @@ pub struct Exploration {
     pub states: u64,
     /// The first violation.
     pub counterexample: Option<Counterexample>,
+    /// The further distinct violations of a search that [keeps going](Guided::keep_going).
+    pub others: Vec<Counterexample>,
+    /// Each [accepted](Guided::accept) failure, with the number of runs that had it.
+    pub accepted: Vec<(String, u64)>,
     /// Expectations that were not checked, because injected faults can legitimately violate them.
     pub skipped_expectations: Vec<String>,
     /// How many items each check examined, summed over all runs.
@@ -116,9 +153,16 @@ pub struct Counterexample {
     pub scenario: String,
     /// The run, with its trace.
     pub record: Record,
+    /// The source location, if the violation is a panic.
+    pub panic_location: Option<String>,
 }
 
 impl Exploration {
+    /// Every distinct violation, in the order in which they were found.
+    pub fn counterexamples(&self) -> impl Iterator<Item = &Counterexample> {
+        self.counterexample.iter().chain(&self.others)
+    }
+
     /// The verdict. A pass means that no run found a violation, not that none exists.
     pub fn verdict(&self) -> RunVerdict {
         match (&self.counterexample, self.why_inconclusive()) {
@@ -135,6 +179,8 @@ impl Exploration {
             None
         } else if let Some(violation) = &self.unrelated {
             Some(format!("a schedule {UNRELATED}, so search without the bug first; {violation}"))
+        } else if self.passed_runs == 0 && self.accepted.iter().any(|(_, runs)| *runs > 0) {
+            Some("no run passed, and some ended with an accepted failure".to_owned())
         } else if self.undecided_runs * 4 > self.runs {
             Some(format!("a check was undecided in {} of {} runs", self.undecided_runs, self.runs))
         } else if let Some(expectation) = self.evidence.unexercised() {

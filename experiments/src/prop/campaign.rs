@@ -9,14 +9,15 @@ use rehearsal_scenarios::schedule::{Kind, Rng, Space};
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::observe::ObservedRun;
 use rehearsal_sim::plan::RunOptions;
+use rehearsal_sim::record::RunSummary;
 
 use super::coverage::Coverage;
 use super::failure::TestFailure;
 use super::faults::FaultKind;
 use super::search::{Generated, State};
-use super::{FirstRoleScenario, FirstRoleScenarios, model_check};
+use super::{FirstRoleScenario, FirstRoleScenarios, model_check, settings};
 use crate::case::{CaseOutcome, InconclusiveRuns};
-use crate::explore::engine::{Candidate, Search, Setup, random_schedule};
+use crate::explore::engine::{Candidate, Observed, Search, Setup, Trial, random_schedule};
 use crate::overtime::may_recover;
 use crate::property::{Source, load_case};
 
@@ -27,6 +28,9 @@ const EVENTS_PER_STATE: u64 = 2;
 /// A case gets no further runs after this many events, or after `MAX_RUNS` runs.
 const MAX_EVENTS: u64 = 50_000;
 const MAX_RUNS: u64 = 24;
+/// With this many messages in flight, a run is checked for a cycle of messages. A storm would take a
+/// minute to reach the default limit.
+const SUSPECTED_STORM: u64 = 2_000;
 
 /// The faults that a test permits.
 #[derive(Clone)]
@@ -46,12 +50,27 @@ pub(super) struct Faults {
 impl Default for Faults {
     fn default() -> Faults {
         Faults {
-            kinds: FaultKind::ALL.to_vec(),
+            kinds: [FaultKind::ALL, FaultKind::CONDITIONS].concat(),
             spared: Vec::new(),
             max_faults: None,
             budget: None,
             has_default_network: true,
         }
+    }
+}
+
+impl Faults {
+    fn permits(&self, kind: FaultKind) -> bool {
+        self.kinds.contains(&kind)
+    }
+
+    /// Removes the network and disk conditions that the test has disabled.
+    fn restrict(&self, mut scenario: FirstRoleScenario) -> FirstRoleScenario {
+        scenario.network.duplicate *= u32::from(self.permits(FaultKind::Duplication));
+        scenario.network.loss *= u32::from(self.permits(FaultKind::BackgroundLoss));
+        scenario.network.is_fifo |= !self.permits(FaultKind::Reordering);
+        scenario.tears_writes &= self.permits(FaultKind::TornWrite);
+        scenario
     }
 }
 
@@ -80,14 +99,14 @@ pub(super) fn strategy(
     base: &FirstRoleScenarios,
     faults: &Faults,
 ) -> BoxedStrategy<GeneratedCase> {
-    let faults = faults.clone();
+    let (faults, varies) = (faults.clone(), settings::are_varied(&entry));
     // Fault `i` is kept if bit `i % 64` of this mask is set. All bits start set, and proptest
     // shrinks the schedule by clearing them.
     let kept = proptest::bits::u64::sampled(64..=64, 0..64);
     let schedule = (any::<u64>().no_shrink(), kept);
     let case = move |((seed, kept), tears_writes, day): ((u64, u64), bool, FirstRoleScenario)| {
-        let day = FirstRoleScenario { tears_writes, ..day };
-        let first = setup(entry, &day, &faults).map(|setup| {
+        let day = faults.restrict(FirstRoleScenario { tears_writes, ..day });
+        let first = setup(entry, &day, &faults, varies).map(|setup| {
             let mut schedule = random_schedule(&setup, false, &mut Rng::new(seed));
             let mut bits = (0..64).cycle().map(|bit| kept >> bit & 1 == 1);
             schedule.injections.retain(|_| bits.next() == Some(true));
@@ -98,11 +117,23 @@ pub(super) fn strategy(
     (schedule, any::<bool>(), base.strategy()).prop_map(case).boxed()
 }
 
-fn setup(entry: Entry, day: &FirstRoleScenario, faults: &Faults) -> Result<Arc<Setup>, String> {
-    let text = day.toml();
-    let Ok((_, plan, _)) = load_case(&text, &[entry]) else { return Err(text) };
+fn setup(
+    entry: Entry,
+    day: &FirstRoleScenario,
+    faults: &Faults,
+    varies_settings: bool,
+) -> Result<Arc<Setup>, String> {
+    let load = |text: String| match load_case(&text, &[entry]) {
+        Ok((_, plan, _)) => Ok((text, plan)),
+        Err(_) => Err(text),
+    };
+    let (mut text, mut plan) = load(day.toml())?;
+    if varies_settings {
+        (text, plan) = load(settings::vary(&entry, &plan, &text))?;
+    }
     let mut kinds: Vec<Kind> = faults.kinds.iter().flat_map(|kind| kind.parts()).copied().collect();
-    if (day.network.duplicate > 0 || faults.has_default_network) && !kinds.is_empty() {
+    let may_duplicate = day.network.duplicate > 0 || faults.has_default_network;
+    if may_duplicate && faults.permits(FaultKind::Duplication) && !kinds.is_empty() {
         kinds.push(Kind::Duplicate);
     }
     let mut space = Space::new(entry, &plan, kinds, plan.duration.0 / 5 * 2);
@@ -126,7 +157,8 @@ pub(super) fn run(
     let coverage =
         base.search.run(&base.config, &strategy(entry, base, faults), &[entry], &mut check)?;
     let Coverage { evidence, cases, .. } = &coverage;
-    if let Some(setup) = &campaign.smallest {
+    // The model checker stops at its first violation, which may be an accepted one.
+    if let Some(setup) = campaign.smallest.as_ref().filter(|_| base.search.accepted.is_empty()) {
         model_check::run(entry, &setup.text, faults, *cases)?;
     }
     // Dense faults leave a few runs undecided by chance, so the test is inconclusive only if more
@@ -139,7 +171,7 @@ pub(super) fn run(
     }
     if evidence.properties.values().chain(evidence.expectations.values()).all(|all| all.runs == 0) {
         let reason = format!("inconclusive: nothing was checked in {cases} generated scenarios");
-        return Err(TestFailure::inconclusive(reason + &coverage.warnings()));
+        return Err(TestFailure::inconclusive(reason + &coverage.notes()));
     }
     Ok(coverage)
 }
@@ -182,7 +214,7 @@ impl Campaign<'_> {
         // more run, so that even a protocol with few states is tested beyond the budget.
         let min_runs = 1 + u64::from(state.coverage.cases % 2);
         for runs in 1..MAX_RUNS {
-            if state.has_failed() || (runs >= min_runs && events >= allowance) {
+            if state.has_ended() || (runs >= min_runs && events >= allowance) {
                 break;
             }
             let mutation = self.search.mutation();
@@ -194,11 +226,36 @@ impl Campaign<'_> {
         state.shrink_runs = shrink_runs;
     }
 
+    /// Runs a trial, and ends a message storm early. Also returns the `[limits]` table that the
+    /// scenario needs for that.
+    fn observe(
+        &self,
+        state: &State<'_>,
+        run: ObservedRun,
+        trial: &mut Trial,
+    ) -> (Observed, String) {
+        if !trial.candidate.setup.text.contains("[limits]") {
+            let default = std::mem::replace(&mut trial.plan.limits.in_flight, SUSPECTED_STORM);
+            let observed = trial.run(run, &RunOptions::QUIET);
+            let RunSummary { violations, seed, .. } = &observed.record.head;
+            if violations.iter().all(|violation| violation.property != "message_storm") {
+                trial.plan.limits.in_flight = default;
+                return (observed, String::new());
+            }
+            let traced = || (self.entry.run)(&trial.plan, *seed, &RunOptions::TRACED);
+            if state.findings.knows(violations) || traced().message_cycle().is_some() {
+                return (observed, format!("\n[limits]\nin_flight = {SUSPECTED_STORM}\n"));
+            }
+            trial.plan.limits.in_flight = default;
+        }
+        (trial.run(run, &RunOptions::QUIET), String::new())
+    }
+
     /// Runs a candidate, adds its result to the search and to `state`, and returns its number of
     /// events.
     fn run(&mut self, state: &mut State<'_>, observe: ObservedRun, candidate: Candidate) -> u64 {
-        let trial = self.search.prepare(candidate);
-        let observed = trial.run(observe, &RunOptions::QUIET);
+        let mut trial = self.search.prepare(candidate);
+        let (observed, limits) = self.observe(state, observe, &mut trial);
         self.search.add(&trial, &observed);
         self.full_length_runs += u64::from(trial.is_full_length);
         let (entry, head) = (&self.entry, &observed.record.head);
@@ -207,13 +264,18 @@ impl Campaign<'_> {
             state.coverage.missed_messages.retain(|missed| missed != kind);
         }
         let events = head.events;
+        if state.skips(head) {
+            return events;
+        }
         let mut case = CaseOutcome::of(entry, &trial.plan, head, true);
         let mut is_unserved = false;
         // Rerun the scenario from its text, so that a counterexample is exactly the run that the
         // saved file reproduces.
         let record = if matches!(case, CaseOutcome::Violated(..)) || may_recover(&trial.plan, head)
         {
-            let Some(run) = state.run_text(&mut trial.candidate.text()) else { return events };
+            let Some(run) = state.run_text(&mut (trial.candidate.text() + &limits)) else {
+                return events;
+            };
             is_unserved = run.continuation.is_some_and(|later| later.has_unserved_operations());
             case = run.case;
             run.record

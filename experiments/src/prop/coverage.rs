@@ -32,6 +32,11 @@ pub struct Coverage {
     /// The indexes of the `[[fault]]` tables that the test supplied and that never occurred in any
     /// run.
     pub(super) missed_tables: Vec<usize>,
+    /// The probes that no run reached. They do not count against [`Coverage::is_complete`].
+    pub missed_probes: Vec<&'static str>,
+    /// Each [accepted](super::scenarios::Scenarios::accept) failure, with the number of runs that had it.
+    pub accepted: Vec<(String, u64)>,
+    has_no_invariants: bool,
     protocol: &'static str,
     is_harness: bool,
     /// Whether any run read data back after a restart, if any had data to lose.
@@ -46,6 +51,8 @@ impl Coverage {
             missed_faults: FaultKind::ALL.to_vec(),
             missed_messages: entry.messages.to_vec(),
             missed_invariants: (entry.invariants)().iter().map(|info| info.name).collect(),
+            missed_probes: entry.probes.iter().map(|probe| probe.name).collect(),
+            has_no_invariants: (entry.invariants)().is_empty(),
             protocol: entry.name,
             ..Coverage::default()
         }
@@ -59,6 +66,31 @@ impl Coverage {
     /// The warnings of a harness's runs, each after a line break.
     pub(super) fn warnings(&self) -> String {
         if self.is_harness { self.evidence.test_warnings(self.runs, true) } else { String::new() }
+    }
+
+    /// What a reader of a pass should know besides the gaps, each after a line break.
+    pub(super) fn notes(&self) -> String {
+        let mut notes = String::new();
+        if self.has_no_invariants {
+            notes += "\n  no invariants: only replies were checked, not state such as leaders and \
+                      logs. For a consensus library, use `rehearsal::replicated_log`";
+        }
+        if !self.missed_probes.is_empty() {
+            notes += &format!("\n  never reached: {}", self.missed_probes.join(", "));
+        }
+        for (name, runs) in &self.accepted {
+            notes += &match runs {
+                0 => format!("\n  accepted, but never occurred: {name}"),
+                _ => format!("\n  accepted: {name}, which ended {}", counted(*runs, "run")),
+            };
+        }
+        notes + &self.warnings()
+    }
+
+    /// The number of scenarios and runs so far.
+    pub(super) fn progress(&self) -> String {
+        let cases = counted(self.cases.into(), "generated scenario");
+        format!("{}: {} of {cases}", self.protocol, counted(self.runs, "run"))
     }
 
     fn gaps(&self) -> impl Iterator<Item = (&'static str, String)> {
@@ -89,6 +121,7 @@ impl Coverage {
         self.evidence.add(&Totals::of(&record.head));
         let examined = &self.evidence.properties;
         self.missed_invariants.retain(|name| examined.get(*name).is_none_or(|all| all.runs == 0));
+        self.missed_probes.retain(|name| record.head.metrics.get(*name).is_none_or(|it| *it == 0));
         let roles = (entry.roles)();
         for occurrence in &record.strikes {
             self.missed_tables.retain(|missed| *missed != occurrence.fault);
@@ -127,6 +160,6 @@ impl fmt::Display for Coverage {
         let share = (100 * self.useful_runs).checked_div(self.runs).unwrap_or(0);
         write!(f, " in {}, of which {share} % did useful work", counted(self.runs, "run"))?;
         self.gaps().try_for_each(|(label, names)| write!(f, "\n  {label}: {names}"))?;
-        f.write_str(&self.warnings())
+        f.write_str(&self.notes())
     }
 }

@@ -35,13 +35,24 @@ pub struct TestFailure {
     pub seed: Option<u64>,
     /// The regression file.
     pub file: Option<PathBuf>,
+    /// The further distinct failures of a test that [keeps going](crate::authoring::Scenarios::keep_going).
+    /// The description includes theirs.
+    pub others: Box<[TestFailure]>,
     pub(super) message: Box<str>,
 }
 
 impl TestFailure {
     fn new(kind: FailureKind, message: String) -> TestFailure {
-        let (property, case, scenario, seed, file) = Default::default();
-        TestFailure { kind, property, case, scenario, seed, file, message: message.into() }
+        let (property, case, scenario, seed, file, others) = Default::default();
+        TestFailure { kind, property, case, scenario, seed, file, others, message: message.into() }
+    }
+
+    /// Combines the failures of a test that keeps going, under a summary. `None` if there are none.
+    pub(super) fn combine(mut all: Vec<TestFailure>, summary: &str) -> Option<TestFailure> {
+        let numbered = (1..).zip(&all).map(|(nth, one)| format!("\n\n== failure {nth}: {one}"));
+        let message = format!("{}\n\n{summary}", String::from_iter(numbered).trim_start());
+        let first = (!all.is_empty()).then(|| all.remove(0))?;
+        Some(TestFailure { others: all.into(), message: message.into(), ..first })
     }
 
     pub(super) fn violated(

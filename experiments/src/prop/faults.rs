@@ -5,7 +5,7 @@ use rehearsal_sim::plan::{
     Change, DiskFault, Fault, NetworkChange, Occurrence, PlannedFault, When,
 };
 
-/// A kind of fault that [`Scenarios`](super::scenarios::Scenarios) generates. All are temporary.
+/// A kind of fault that [`Scenarios`](super::scenarios::Scenarios) generates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[non_exhaustive]
 pub enum FaultKind {
@@ -30,6 +30,15 @@ pub enum FaultKind {
     Latency,
     /// A timer fires early. This is off by default, because it breaks protocols that rely on leases.
     EarlyTimer,
+    /// Messages arrive twice, because of a fault or of the generated network.
+    Duplication,
+    /// The generated network delivers the messages on a link out of order. Without this, links are
+    /// FIFO even under a `Latency` fault.
+    Reordering,
+    /// The generated network loses up to 20 % of all messages throughout the run.
+    BackgroundLoss,
+    /// A crash keeps some of the unsynced writes, and may tear the last one.
+    TornWrite,
 }
 
 impl FaultKind {
@@ -46,6 +55,10 @@ impl FaultKind {
         Self::Latency,
     ];
 
+    /// The kinds that the generated network and disk have. They are enabled by default too.
+    pub(super) const CONDITIONS: &[Self] =
+        &[Self::Duplication, Self::Reordering, Self::BackgroundLoss, Self::TornWrite];
+
     /// The schedule generator's finer-grained fault kinds that belong to this kind.
     pub(super) fn parts(self) -> &'static [Kind] {
         match self {
@@ -59,6 +72,7 @@ impl FaultKind {
             Self::Loss => &[Kind::Drop, Kind::Loss],
             Self::Latency => &[Kind::Clog, Kind::Swizzle, Kind::Delay, Kind::Jitter],
             Self::EarlyTimer => &[Kind::Fire],
+            Self::Duplication | Self::Reordering | Self::BackgroundLoss | Self::TornWrite => &[],
         }
     }
 

@@ -158,7 +158,7 @@ impl FirstRoleScenarios {
     /// Sets the number of scenarios (default 128). The environment variable `PROPTEST_CASES`
     /// overrides it, and `REHEARSAL_CASES_SEED=7` generates different scenarios.
     pub fn cases(mut self, cases: u32) -> FirstRoleScenarios {
-        self.search.cases = cases;
+        self.search.cases = Some(cases);
         self
     }
 

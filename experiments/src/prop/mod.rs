@@ -10,16 +10,19 @@
 //! Values shrink towards one node, constant latency, no loss, no faults and a low request rate.
 
 mod campaign;
+mod counterexample;
 pub(crate) mod coverage;
 pub(crate) mod failure;
 pub(crate) mod faults;
 mod first_role;
 mod generated_scenario;
 mod model_check;
+mod pace;
 mod regressions;
 mod run;
 pub(crate) mod scenarios;
 mod search;
+mod settings;
 mod strategies;
 
 pub use failure::{FailureKind, TestFailure};

@@ -21,8 +21,9 @@ pub(super) fn run(
     cases: u32,
 ) -> Result<(), TestFailure> {
     let permits = |kind| faults.kinds.contains(&kind);
-    // The model checker can delay and drop any message, so the test must permit both faults.
-    let is_asynchronous = permits(FaultKind::Loss) && permits(FaultKind::Latency);
+    // The model checker can delay, reorder and drop any message, so the test must permit that.
+    let is_asynchronous =
+        [FaultKind::Loss, FaultKind::Latency, FaultKind::Reordering].into_iter().all(permits);
     if entry.explorer().is_none() || !is_asynchronous || faults.max_faults.is_some() {
         return Ok(());
     }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use rehearsal_scenarios::control::has_bugs;
 use rehearsal_scenarios::text::{MAX_SOURCE_BYTES, read_file};
 use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::record::Violation;
 use rehearsal_sim::sort::CompactSort;
 
 use super::failure::TestFailure;
@@ -31,11 +32,12 @@ fn files(folder: &Path) -> Vec<PathBuf> {
 }
 
 /// Replays the regression files of a protocol, each with its own seed. A test with a planted bug counts
-/// only the files that detect that bug.
+/// only the files that detect that bug. `report` gets each failure, and its error ends the replay.
 pub(super) fn replay(
     folder: &Path,
     config: &GeneratorConfig,
     catalog: &[Entry],
+    report: &mut dyn FnMut(&[Violation], TestFailure) -> Result<(), TestFailure>,
 ) -> Result<(), TestFailure> {
     let mut misses = InconclusiveRuns::default();
     for path in files(folder) {
@@ -54,9 +56,8 @@ pub(super) fn replay(
             let failure = Source::name_file(&run.describe(&text), &path.display().to_string());
             let page = page::beside(&path, &text, catalog);
             let message = format!("{name} fails again.\n\n{failure}{page}");
-            return Err(TestFailure::violated(message, head, text, Some(path)));
-        }
-        if !config.has_bug() {
+            report(&head.violations, TestFailure::violated(message, head, text, Some(path)))?;
+        } else if !config.has_bug() {
             let file = path.display().to_string();
             misses.add(&run.case, head, &name, || Source::File(&file).reproduce(head, None));
         }
@@ -102,35 +103,44 @@ fn protocol_of(text: &str) -> Option<&str> {
     settings.find(|(key, _)| key.trim() == "protocol")?.1.split(['"', '\'']).nth(1)
 }
 
-/// Where a counterexample is saved.
-pub(super) fn path(folder: &Path, protocol: &str, property: &str) -> PathBuf {
+/// Where a counterexample is saved. `earlier` has the test's other failures, whose files it avoids.
+pub(super) fn path(
+    folder: &Path,
+    protocol: &str,
+    property: &str,
+    earlier: &[TestFailure],
+) -> PathBuf {
     let slug = |text: &str| -> String {
         let plain = text.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '-' });
         plain.collect::<String>().trim_matches('-').to_lowercase()
     };
-    folder.join(format!("{}-{}.toml", slug(protocol), slug(property)))
+    let name = format!("{}-{}", slug(protocol), slug(property));
+    let numbered = (2..).map(|nth| format!("{name}-{nth}"));
+    let mut paths = [name.clone()].into_iter().chain(numbered).map(|it| folder.join(it + ".toml"));
+    let is_free =
+        |path: &PathBuf| earlier.iter().all(|failure| failure.file.as_ref() != Some(path));
+    paths.find(is_free).expect("the numbers do not end")
 }
 
 /// Saves a failing scenario and adds its path to the failure message.
 pub(super) fn keep(
-    folder: &Path,
-    protocol: &str,
+    path: &Path,
     property: &str,
     text: &str,
     failure: &str,
     catalog: &[Entry],
 ) -> String {
-    let path = path(folder, protocol, property);
     let kept = format!(
         "# Violates: {property}\n# Regression case saved by a property test, which replays it \
          first.\n{text}"
     );
-    let written = std::fs::create_dir_all(folder).and_then(|()| std::fs::write(&path, kept));
+    let written = path.parent().map_or(Ok(()), std::fs::create_dir_all);
+    let written = written.and_then(|()| std::fs::write(path, kept));
     let name = path.display();
     match written {
         Ok(()) => {
             let failure = Source::name_file(failure, &name.to_string());
-            let page = page::beside(&path, text, catalog);
+            let page = page::beside(path, text, catalog);
             format!("{failure}{page}\nSaved as a regression case, which future runs replay first.")
         }
         Err(error) => format!("{failure}\nCould not save the regression case to {name}: {error}"),
@@ -153,7 +163,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let replayed = |bytes: &[u8]| {
             std::fs::write(folder.path().join("a.toml"), bytes).unwrap();
-            replay(folder.path(), &FirstRoleScenarios::of("ping").config, &[])
+            replay(folder.path(), &FirstRoleScenarios::of("ping").config, &[], &mut |_, it| Err(it))
                 .map_err(|it| it.to_string())
         };
         assert_eq!(replayed(b"protocol = \"raft\""), Ok(()));

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use proptest::prelude::*;
 use rehearsal_sim::catalog::Entry;
@@ -83,7 +84,7 @@ impl Scenarios {
         self
     }
 
-    /// Disables a kind of fault. Background loss and latency come from [`Scenarios::network`].
+    /// Disables a kind of fault. Background latency comes from [`Scenarios::network`].
     pub fn without(mut self, kind: FaultKind) -> Self {
         self.faults.kinds.retain(|other| *other != kind);
         self
@@ -158,6 +159,28 @@ impl Scenarios {
     /// `PROPTEST_CASES` overrides it.
     pub fn cases(self, cases: u32) -> Self {
         Self { base: self.base.cases(cases), ..self }
+    }
+
+    /// Generates scenarios until this much real time has passed, and reports its progress on standard
+    /// error. [`Scenarios::cases`] can still end the test sooner. Shrinking may take longer.
+    pub fn time_budget(mut self, budget: Duration) -> Self {
+        self.base.search.time_budget = Some(budget);
+        self
+    }
+
+    /// Continues after a failure, and reports each distinct one once: a violated property, or a panic
+    /// with its message. Each is minimized, saved and announced as soon as it is found.
+    pub fn keep_going(mut self) -> Self {
+        self.base.search.keeps_going = true;
+        self
+    }
+
+    /// Accepts a known failure, so that the test can find others. `name` is a property, such as
+    /// `message_storm`, or a property and a part of its message, such as `panicked: out of range`.
+    /// A pass lists the runs that each accepted failure ended.
+    pub fn accept(mut self, name: &str) -> Self {
+        self.base.search.accepted.push(name.to_owned());
+        self
     }
 
     /// Sets the generator's seed (default 0). `REHEARSAL_CASES_SEED` overrides it.

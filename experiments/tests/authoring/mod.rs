@@ -1,5 +1,7 @@
 //! Tests the API for writing protocols, and the scenario generators.
 
+#[cfg(feature = "prop")]
+mod campaigns;
 mod chains;
 mod citations;
 #[cfg(feature = "prop")]
@@ -9,6 +11,8 @@ mod helpers;
 mod outages;
 mod poll;
 mod replay;
+#[cfg(feature = "prop")]
+mod replicated_log;
 mod scripts;
 #[cfg(feature = "prop")]
 mod search;

@@ -18,8 +18,8 @@ pub(super) struct Corpus {
     /// Each state's index in the list of its abstraction.
     indexes: BTreeMap<u64, usize>,
     /// The states that write to disk or complete a quorum, and after which no crash has been tried
-    /// yet. Each is an abstraction and an index into its list.
-    crash_points: VecDeque<(Abstraction, usize)>,
+    /// yet. Each is an abstraction, an index into its list, and whether to crash before the step instead.
+    crash_points: VecDeque<(Abstraction, usize, bool)>,
 }
 
 /// A run that mutations start from.
@@ -75,7 +75,10 @@ impl Corpus {
             } else if states.len() < MAX_STATES {
                 let is_write = abstraction == Abstraction::Transition && step.writes != 0;
                 if is_write || abstraction == Abstraction::Quorum {
-                    self.crash_points.push_back((abstraction, states.len()));
+                    self.crash_points.push_back((abstraction, states.len(), false));
+                }
+                if is_write && step.sent_at < step.at {
+                    self.crash_points.push_back((abstraction, states.len(), true));
                 }
                 self.indexes.insert(state, states.len());
                 states.push(State { parent: parent(), step, uses: 1 });
@@ -84,11 +87,11 @@ impl Corpus {
     }
 
     /// Takes the oldest state after which no crash has been tried. Returns its run and the step
-    /// that reached it.
-    pub(super) fn crash_point(&mut self) -> Option<(Arc<Parent>, Step)> {
-        let (abstraction, index) = self.crash_points.pop_front()?;
+    /// that reached it, and whether to crash before that step.
+    pub(super) fn crash_point(&mut self) -> Option<((Arc<Parent>, Step), bool)> {
+        let (abstraction, index, is_before) = self.crash_points.pop_front()?;
         let state = &self.states[abstraction as usize][index];
-        Some((Arc::clone(&state.parent), state.step))
+        Some(((Arc::clone(&state.parent), state.step), is_before))
     }
 
     /// Selects the settings of a run that reached a rare state, such as a snapshot transfer.

@@ -6,6 +6,9 @@ use rehearsal_sim::observe::{Cause, Step};
 use super::corpus::{Corpus, Parent};
 use super::{Candidate, SEEDS, Setup};
 
+/// The percentage of random schedules that consist mainly of [`Generator::late_copies`].
+const LATE_COPIES_PERCENT: u64 = 15;
+
 /// Generates a schedule with many faults, which usually continue until `heal`.
 pub(crate) fn random_schedule(setup: &Setup, is_beyond_budget: bool, rng: &mut Rng) -> Schedule {
     let budget = (!is_beyond_budget).then_some(setup.budget);
@@ -18,7 +21,14 @@ pub(crate) fn random_schedule(setup: &Setup, is_beyond_budget: bool, rng: &mut R
         // Usually continue until `heal`, because snapshots and retries occur only after a while.
         _ => heal,
     };
-    Generator { space: &setup.space, rng, schedule: &mut schedule }.fill(0, end);
+    let mut generator = Generator { space: &setup.space, rng, schedule: &mut schedule };
+    if generator.rng.percent(LATE_COPIES_PERCENT) && generator.late_copies().is_some() {
+        for _ in 0..generator.rng.below(3) {
+            generator.pattern(0, end);
+        }
+    } else {
+        generator.fill(0, end);
+    }
     schedule
 }
 
@@ -26,6 +36,7 @@ pub(crate) fn random_schedule(setup: &Setup, is_beyond_budget: bool, rng: &mut R
 #[derive(Clone, Copy)]
 enum Operator {
     Crash,
+    RestartBefore,
     Branch,
     Redeliver,
     Continue,
@@ -36,8 +47,9 @@ enum Operator {
     NewSeed,
 }
 
-const OPERATORS: [(Operator, u64); 6] = [
+const OPERATORS: [(Operator, u64); 7] = [
     (Operator::Crash, 20),
+    (Operator::RestartBefore, 8),
     (Operator::Branch, 30),
     (Operator::Redeliver, 12),
     (Operator::Continue, 25),
@@ -47,7 +59,8 @@ const OPERATORS: [(Operator, u64); 6] = [
 
 pub(super) fn next(corpus: &mut Corpus, beyond_percent: u64, rng: &mut Rng) -> Option<Candidate> {
     let ((parent, step), operator) = match rng.percent(35).then(|| corpus.crash_point()).flatten() {
-        Some(point) => (point, Operator::Crash),
+        Some((point, true)) => (point, Operator::RestartBefore),
+        Some((point, false)) => (point, Operator::Crash),
         None => (corpus.select(rng)?, rng.weighted(OPERATORS.into_iter())?),
     };
     let Candidate { setup, mut seed, mut schedule } = parent.candidate.clone();
@@ -63,6 +76,7 @@ pub(super) fn next(corpus: &mut Corpus, beyond_percent: u64, rng: &mut Rng) -> O
     let mut mutation = Mutation { generator, parent: &parent, step: &step };
     match operator {
         Operator::Crash => mutation.crash(),
+        Operator::RestartBefore => mutation.restart_before(),
         Operator::Branch => mutation.branch(),
         Operator::Redeliver => mutation.redeliver(),
         Operator::Continue => mutation.continue_differently(),
@@ -138,6 +152,19 @@ impl Mutation<'_> {
             self.generator.inject(*kind, &self.site(), length);
         }
         self.generator.pattern(self.step.at.0 + 1, horizon);
+    }
+
+    /// Restarts the step's node while the step's message is in flight. The node then handles that
+    /// message without the state that it had only in memory.
+    fn restart_before(&mut self) {
+        let (sent, now) = (self.step.sent_at.0, self.step.at.0);
+        if now < sent + 4 || !self.generator.space.kinds.contains(&Kind::Crash) {
+            return self.crash();
+        }
+        let horizon = self.horizon();
+        self.cut(horizon);
+        // The crash starts 1 ns after its site.
+        self.generator.inject(Kind::Crash, &Site::new(now - 3, self.step.node), 1);
     }
 
     /// Keeps the run up to the step, and injects faults there and soon after.

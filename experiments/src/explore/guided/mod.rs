@@ -3,6 +3,7 @@
 mod space;
 
 use std::sync::Arc;
+use std::time::Instant;
 
 use rehearsal_scenarios::{Loaded, SearchSpace};
 use rehearsal_sim::observe::ObservedRun;
@@ -11,12 +12,13 @@ use rehearsal_sim::record::{Check, CheckStatus, RunSummary, RunVerdict, Violatio
 
 use self::space::Setups;
 use super::engine::{Candidate, Observed, SEEDS, Search, Setup, Trial};
-use super::{Counterexample, Exploration};
+use super::{Counterexample, Exploration, Guided};
 use crate::error::Failure;
 use crate::evidence::{Total, Totals};
+use crate::findings::Findings;
 use crate::progress::Task;
 use crate::runner::{Event, Options, Runner};
-use crate::{exec, planted, violations};
+use crate::{exec, panics, planted, violations};
 
 /// The minimum and maximum number of runs in a generation, which is a batch of parallel runs. All
 /// its schedules are chosen before any of them runs, so the thread count cannot affect the search.
@@ -33,20 +35,26 @@ struct Outcome {
 
 pub(super) fn search(
     loaded: &Loaded,
-    seed: u64,
-    runs: u64,
-    options: Options,
+    guided: Guided,
+    watch: &mut dyn FnMut(&Exploration),
 ) -> Result<Exploration, Failure> {
-    let setups = Setups::new(loaded)?;
+    let Guided { runs, options, keeps_going, .. } = guided;
+    let seed = guided.seed.unwrap_or(loaded.plan.seed);
+    let deadline = guided.time_budget.and_then(|budget| Instant::now().checked_add(budget));
+    let is_late = || deadline.is_some_and(|deadline| Instant::now() >= deadline);
+    let mut findings = Findings::accepting(guided.accepted.iter().copied());
+    let mut setups = Setups::new(loaded)?;
+    setups.find_subtypes(seed)?;
     let observe = (loaded.entry.stage)(&loaded.plan).observed_run().ok_or_else(|| {
         Failure::new("this catalog entry cannot record coverage", "create it with `Entry::of`")
     })?;
     let mut result =
         Exploration { skipped_expectations: setups.skipped.clone(), ..Exploration::default() };
     let (mut search, mut latest) = (Search::new(seed), None);
-    let mut indicator = (options.progress)(Task::Runs(runs));
+    let mut indicator = deadline.is_none().then(|| (options.progress)(Task::Runs(runs)));
     while result.runs < runs
-        && result.counterexample.is_none()
+        && (keeps_going || result.counterexample.is_none())
+        && (result.runs == 0 || !is_late())
         && result.unrelated_runs < MAX_UNRELATED
     {
         let count = (result.runs / 8).clamp(GENERATION[0], GENERATION[1]).min(runs - result.runs);
@@ -60,21 +68,24 @@ pub(super) fn search(
             trials.push(trial);
         }
         let trial = |index| &trials[usize::try_from(index).expect("within a generation")];
+        let known = findings.clone();
         Runner::new(0..count, options.jobs).run(
-            |index| run(loaded, observe, trial(index), options),
-            |outcome| outcome.counterexample.is_some(),
+            |index| panics::quietly(|| run(loaded, observe, trial(index), &known, options)),
+            |outcome| (outcome.counterexample.is_some() && !keeps_going) || is_late(),
             |event| {
                 if let Event::Next(index, outcome) = event {
-                    indicator.finished(false);
+                    indicator.iter_mut().for_each(|indicator| indicator.finished(false));
                     search.add(trial(index), &outcome.observed);
-                    result.add(outcome);
+                    result.add(outcome, &mut findings);
+                    result.states = search.states() as u64;
+                    result.useful_runs = search.counts.useful;
+                    watch(&result);
                 }
                 Ok(())
             },
         )?;
     }
-    result.states = search.states() as u64;
-    result.useful_runs = search.counts.useful;
+    result.accepted = findings.accepted;
     Ok(result)
 }
 
@@ -99,12 +110,14 @@ fn run(
     loaded: &Loaded,
     observe: ObservedRun,
     trial: &Trial,
+    known: &Findings,
     options: Options,
 ) -> Result<Outcome, Failure> {
     let observed = trial.run(observe, &options.run_options());
     let (head, seed) = (&observed.record.head, trial.candidate.seed);
     let mut counterexample = None;
     if head.verdict == RunVerdict::Fail
+        && !known.knows(&head.violations)
         && !planted::is_unrelated(&loaded.entry, &trial.plan, head, &options.run_options())?
     {
         // Reload and rerun the scenario text, so that the reported run is exactly the one that the
@@ -124,7 +137,9 @@ fn run(
                 "check that the protocol is deterministic with `run --twice`",
             ));
         }
-        counterexample = Some(Counterexample { scenario, record });
+        let panic = panics::take_last().filter(|panic| panic.is(&record.head.violations[0]));
+        let panic_location = panic.map(|panic| panic.location);
+        counterexample = Some(Counterexample { scenario, record, panic_location });
     }
     Ok(Outcome { evidence: decided_evidence(head), observed, counterexample })
 }
@@ -142,15 +157,27 @@ fn decided_evidence(head: &RunSummary) -> Totals {
 }
 
 impl Exploration {
-    fn add(&mut self, Outcome { observed, evidence, counterexample }: Outcome) {
+    fn add(
+        &mut self,
+        Outcome { observed, evidence, counterexample }: Outcome,
+        findings: &mut Findings,
+    ) {
         let head = observed.record.head;
         self.runs += 1;
+        if findings.count_if_known(&head.violations) {
+            return;
+        }
         self.evidence.add(&evidence);
-        self.counterexample = counterexample;
         self.called_operations += head.operations.called;
         self.successful_operations += head.operations.ok;
         self.passed_runs += u64::from(head.verdict == RunVerdict::Pass);
-        if head.verdict == RunVerdict::Fail && self.counterexample.is_none() {
+        if let Some(found) = counterexample {
+            findings.report(&head.violations);
+            match self.counterexample {
+                None => self.counterexample = Some(found),
+                Some(_) => self.others.push(found),
+            }
+        } else if head.verdict == RunVerdict::Fail {
             self.unrelated_runs += 1;
             self.unrelated = self.unrelated.take().or_else(|| violations::reasons(&head).next());
         }

@@ -10,7 +10,7 @@ use serde_json::{Map, Value, json};
 
 use crate::error::Failure;
 use crate::exec;
-use crate::explore::engine::Setup;
+use crate::explore::engine::{SEEDS, Search, Setup};
 
 /// The schema keyword for a setting that holds an expected result, which is valid only for the
 /// scenario's own faults. Its value names the invariant that checks that result.
@@ -19,6 +19,11 @@ const EXPECTED_BY: &str = "x-expected-by";
 /// The schema keyword for a setting with which the protocol makes progress only if other settings
 /// have certain values. Its value is a table of those values.
 const SEARCH_SETS: &str = "x-search-sets";
+
+/// The number of random schedules that run first, to find the subtypes of a protocol's messages.
+const DISCOVERY_RUNS: u64 = 3;
+/// Further subtypes are selected only by their kind. A step's coverage has 64 bits for both.
+const MAX_SUBTYPES: usize = 48;
 
 pub(super) struct Setups<'a> {
     loaded: &'a Loaded,
@@ -32,6 +37,8 @@ pub(super) struct Setups<'a> {
     /// The expectations that the search does not check, because injected faults can legitimately
     /// violate them.
     pub(super) skipped: Vec<String>,
+    /// The protocol's message kinds, followed by their subtypes, if they have any.
+    message_names: Option<&'static [&'static str]>,
 }
 
 impl<'a> Setups<'a> {
@@ -61,7 +68,37 @@ impl<'a> Setups<'a> {
             }
             _ => source.heal().0,
         };
-        Ok(Setups { loaded, base, heal, expected, needs, skipped })
+        Ok(Setups { loaded, base, heal, expected, needs, skipped, message_names: None })
+    }
+
+    /// Finds the subtypes of messages, such as a program's `body.type`, so that faults can select them.
+    pub(super) fn find_subtypes(&mut self, seed: u64) -> Result<(), Failure> {
+        let entry = self.loaded.entry;
+        if !entry.has_subtypes() {
+            return Ok(());
+        }
+        let (mut search, mut found) = (Search::new(seed), Vec::new());
+        for _ in 0..DISCOVERY_RUNS {
+            let setup = self.get(search.rng.below(SEEDS), false)?;
+            let candidate = search.random(setup);
+            let plan = search.prepare(candidate).plan;
+            // Those that the scenario's own faults name come first, and keep their numbers.
+            let named = plan.settings().message_subtypes.iter().cloned();
+            let limit = MAX_SUBTYPES.max(named.len());
+            for name in named.chain((entry.stage)(&plan).subtypes_in(&plan)) {
+                if !found.contains(&name)
+                    && !entry.messages.contains(&&*name)
+                    && found.len() < limit
+                {
+                    found.push(name);
+                }
+            }
+        }
+        // Catalog entries hold static names. This leaks a few of them per search.
+        let found = found.into_iter().map(|name| &*name.leak());
+        self.message_names =
+            Some(Vec::from_iter(entry.messages.iter().copied().chain(found)).leak());
+        Ok(())
     }
 
     /// Whether setups differ in more than their seed.
@@ -84,9 +121,14 @@ impl<'a> Setups<'a> {
         document.insert("heal".to_owned(), json!(Span(self.heal)));
         document.insert("seed".to_owned(), json!(seed));
         let loaded = source.load(&document, seed);
-        let (text, plan) = loaded.map_err(|report| exec::invalid_swarm(seed, &report))?;
+        let (text, mut plan) = loaded.map_err(|report| exec::invalid_swarm(seed, &report))?;
         let mut space = Space::new(entry, &plan, Kind::of_families(&source.families()), self.heal);
         space.restarts_at_heal = true;
+        if let Some(names) = self.message_names {
+            space.set_message_names(names);
+            let subtypes = names[entry.messages.len()..].iter().map(|name| (*name).to_owned());
+            plan.settings_mut().message_subtypes = subtypes.collect();
+        }
         let budget = source.budget().unwrap_or(u32::MAX).min(space.minority());
         Ok(Arc::new(Setup { text, plan, space, budget }))
     }
