@@ -1,16 +1,17 @@
 //! `rehearsal explore --strategy guided`: coverage-guided search over fault schedules.
 
 use std::path::Path;
+use std::time::Duration;
 
 use rehearsal_experiments::explore::{Counterexample, Exploration, Guided};
 use rehearsal_scenarios::Loaded;
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::record::Measured;
 use rehearsal_sim::vocabulary::labelled;
-use serde_json::json;
+use serde_json::{Map, json};
 
 use super::Args;
-use super::save::save;
+use super::progress::Progress;
 use crate::cli::console::{self, escape_controls};
 use crate::cli::print::{self, BOLD, PLAIN, counted};
 use crate::cli::results::{self, ResultsDir};
@@ -37,19 +38,30 @@ pub(super) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     let seed = args.seed.unwrap_or(loaded.plan.seed);
     options::warn_unused_seed(&args.scenario.set, seed);
     bin::require_repeatable("explore", &loaded, seed)?;
-    let runs = if bin::is_set() { bin::EXPLORE_RUNS } else { Guided::DEFAULT_RUNS };
-    let result = Guided::default()
+    let budget = args.budget.map(|time| Duration::from_nanos(time.0));
+    let runs = match budget {
+        Some(_) => u64::MAX,
+        None if bin::is_set() => bin::EXPLORE_RUNS,
+        None => Guided::DEFAULT_RUNS,
+    };
+    let accepted = Vec::from_iter(args.accept.iter().map(|name| &*name.clone().leak())).leak();
+    let mut search = Guided::default()
         .seed(seed)
         .runs(args.runs.unwrap_or(runs))
-        .options(options::runner(args.jobs, args.scenario.check_budget))
-        .search(&loaded)?;
-    // The violation is printed even if its file cannot be written.
-    let found = result.counterexample.as_ref();
-    let saved = found.map(|found| save(&shelf, "guided", "toml", &found.scenario)).transpose();
-    let file = saved.as_ref().ok().and_then(Option::as_deref);
-    let output = Output { args, loaded: &loaded, seed, result: &result, file };
+        .accept(accepted)
+        .options(options::runner(args.jobs, args.scenario.check_budget));
+    search = budget.into_iter().fold(search, Guided::time_budget);
+    if args.keep_going {
+        search = search.keep_going();
+    }
+    let mut progress = Progress::start(budget, args.keep_going);
+    let result = search.search_and_watch(&loaded, &mut |result| progress.update(result, &shelf))?;
+    // A violation is printed even if its file cannot be written.
+    let saved = progress.into_files();
+    let files = saved.iter().map(|file| file.as_deref().ok()).collect();
+    let output = Output { args, loaded: &loaded, seed, result: &result, files };
     console::out(&if args.json { output.json() } else { output.text() })?;
-    saved.map(|_| run::exit(result.verdict()))
+    saved.into_iter().try_for_each(|file| file.map(drop)).map(|()| run::exit(result.verdict()))
 }
 
 struct Output<'a> {
@@ -57,25 +69,38 @@ struct Output<'a> {
     loaded: &'a Loaded,
     seed: u64,
     result: &'a Exploration,
-    file: Option<&'a Path>,
+    /// The file of each counterexample.
+    files: Vec<Option<&'a Path>>,
 }
 
 impl Output<'_> {
-    /// The command line that applies `subcommand` to the saved counterexample.
-    fn command(&self, subcommand: &str) -> Option<String> {
+    /// The command line that applies `subcommand` to a saved counterexample.
+    fn command(&self, subcommand: &str, file: &Path) -> String {
         let saved = options::Scenario {
-            source: self.file?.display().to_string(),
+            source: file.display().to_string(),
             set: Vec::new(),
             bug: Vec::new(),
             matrix: Vec::new(),
             ..self.args.scenario.at(None)
         };
-        Some(saved.words(subcommand).join(" "))
+        saved.words(subcommand).join(" ")
     }
 
     fn json(&self) -> String {
         let Output { loaded, seed, result, .. } = self;
         let head = result.counterexample.as_ref().map(|found| &found.record.head);
+        let describe = |(found, file): (&Counterexample, &Option<&Path>)| {
+            json!({
+                "file": file.map(Path::to_string_lossy),
+                "seed": found.record.head.seed,
+                "digest": found.record.head.digest,
+                "violations": found.record.head.violations,
+                "reproduce": file.map(|file| self.command("run", file)),
+                "shrink": file.map(|file| self.command("shrink", file)),
+            })
+        };
+        let all = Vec::from_iter(result.counterexamples().zip(&self.files).map(describe));
+        let accepted = result.accepted.iter().map(|(name, runs)| (name.clone(), json!(runs)));
         let object = json!({
             "version": env!("CARGO_PKG_VERSION"),
             "strategy": "guided",
@@ -91,13 +116,9 @@ impl Output<'_> {
             "evidence": result.evidence,
             "skipped_expectations": result.skipped_expectations,
             "violations": head.map_or(&[][..], |head| &head.violations),
-            "counterexample": head.map(|head| json!({
-                "file": self.file.map(Path::to_string_lossy),
-                "seed": head.seed,
-                "digest": head.digest,
-                "reproduce": self.command("run"),
-                "shrink": self.command("shrink"),
-            })),
+            "counterexample": all.first(),
+            "counterexamples": all,
+            "accepted": Map::from_iter(accepted),
         });
         format!("{object}\n")
     }
@@ -112,16 +133,24 @@ impl Output<'_> {
             counted(result.runs, "run"),
             counted(result.states, "abstract state"),
         );
-        let Some(Counterexample { record, .. }) = &result.counterexample else {
+        for (name, runs) in &result.accepted {
+            let ended = format!("ended {}", counted(*runs, "run"));
+            let outcome = if *runs == 0 { "never occurred" } else { &ended };
+            text += &format!("accepted      {}, which {outcome}\n", escape_controls(name));
+        }
+        if result.counterexample.is_none() {
             return text + &labelled(loaded.entry.vocabulary().properties, &self.checks());
-        };
-        text += &print::violations(record, &record.head.violations, None);
-        if let (Some(file), Some(run), Some(shrink)) =
-            (self.file, self.command("run"), self.command("shrink"))
-        {
-            let file = results::display_path(file);
-            text +=
-                &format!("\nscenario:     {file}\nreproduce:    {run}\nminimize:     {shrink}\n");
+        }
+        for (found, file) in result.counterexamples().zip(&self.files) {
+            let Counterexample { record, panic_location, .. } = found;
+            text += &print::violations(record, &record.head.violations, panic_location.as_deref());
+            if let Some(file) = file {
+                let [run, shrink] = ["run", "shrink"].map(|name| self.command(name, file));
+                let file = results::display_path(file);
+                text += &format!(
+                    "\nscenario:     {file}\nreproduce:    {run}\nminimize:     {shrink}\n"
+                );
+            }
         }
         text
     }
