@@ -171,7 +171,35 @@
       return [Math.floor(elapsed / 1e9), elapsed % 1e9];
     };
     hrtime.bigint = () => BigInt(monotonic());
-    Object.assign(process, { hrtime });
+    const cpuUsage = ({ user } = { user: 0 }) => ({ user: Math.floor(monotonic() / 1e3) - user, system: 0 });
+    const usage = Object.fromEntries(Object.keys(process.resourceUsage()).map((name) => [name, 0]));
+    const resourceUsage = () => ({ ...usage, userCPUTime: cpuUsage().user });
+    Object.assign(process, { hrtime, cpuUsage, resourceUsage });
+    Object.assign(require("os"), { uptime: process.uptime });
+    const { mark } = performance;
+    /** @param {string} name @param {object} [options] */
+    const markNow = (name, options) => mark.call(performance, name, { startTime: performance.now(), ...options });
+    Object.defineProperty(performance, "mark", { value: markNow, writable: true });
+    const { measure } = performance;
+    /** @param {string} name @param {any} [start] @param {string} [end] */
+    const measureNow = (name, start, end) => {
+      const options = typeof start === "object" ? start : { start: start ?? 0, end };
+      const hasEnd = options.end !== undefined || (options.start !== undefined && options.duration !== undefined);
+      return measure.call(performance, name, hasEnd ? options : { ...options, end: performance.now() });
+    };
+    Object.defineProperty(performance, "measure", { value: measureNow, writable: true });
+    // Without a date, these format the current time.
+    const formats = Intl.DateTimeFormat.prototype;
+    const { formatToParts } = formats;
+    const format = Object.getOwnPropertyDescriptor(formats, "format")?.get;
+    Object.defineProperty(formats, "format", {
+      get() {
+        return (date = Date.now()) => format?.call(this)(date);
+      },
+    });
+    formats.formatToParts = function (date = Date.now()) {
+      return formatToParts.call(this, date);
+    };
   }
 
   /** @param {number | undefined} seed */

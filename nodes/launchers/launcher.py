@@ -218,6 +218,13 @@ def patch_input() -> None:
         os.set_blocking = lambda fd, blocking: real_set(fd, blocking or fd in (1, 2))
 
 
+def patch_resource_usage() -> None:
+    if sys.platform != "win32":
+        import resource
+
+        patch(resource, getrusage=lambda _: resource.struct_rusage((time.monotonic(), 0.0, *[0] * 14)))
+
+
 def patch_time() -> None:
     class Datetime(datetime.datetime):
         @classmethod
@@ -231,9 +238,21 @@ def patch_time() -> None:
     def sleep(seconds: float) -> None:
         sim.poll(seconds, False)
 
+    def read_clock(clock: int) -> int:
+        # On Linux, 5 is CLOCK_REALTIME_COARSE, which Python does not name.
+        wall_clocks = (time.CLOCK_REALTIME, getattr(time, "CLOCK_TAI", None), 5 if sys.platform == "linux" else None)
+        return sim.wall() if clock in wall_clocks else sim.monotonic()
+
+    def read_seconds(read: Callable[[int], int], clock: int) -> float:
+        return read(clock) / 1e9
+
     patch(datetime, datetime=Datetime)
     patch(time, sleep=sleep)
-    for name in ("time", "monotonic", "perf_counter", "process_time"):
+    patch_resource_usage()
+    if hasattr(time, "clock_gettime"):
+        patch(time, clock_gettime_ns=read_clock, clock_gettime=types.MethodType(read_seconds, read_clock))
+    patch(os, times=lambda: os.times_result((time.monotonic(), 0, 0, 0, time.monotonic())))
+    for name in ("time", "monotonic", "perf_counter", "process_time", "thread_time"):
         clock = sim.wall if name == "time" else sim.monotonic
         setattr(time, name + "_ns", clock)
         # A bound method, like a built-in function, can be stored as a class attribute.
@@ -241,7 +260,13 @@ def patch_time() -> None:
     for name in ("gmtime", "localtime", "ctime"):
         convert = lambda real, at=None: real(time.time() if at is None else at)
         setattr(time, name, types.MethodType(convert, getattr(time, name)))
-    real_format = time.strftime
+    # These modules bound the real clock when they were imported.
+    patch(threading, _time=time.monotonic)
+    for module, name in (("subprocess", "_time"), ("queue", "time"), ("sched", "_time")):
+        if module in sys.modules:
+            setattr(sys.modules[module], name, time.monotonic)
+    real_asctime, real_format = time.asctime, time.strftime
+    time.asctime = lambda at=None: real_asctime(at or time.localtime())
     time.strftime = lambda text, at=None: real_format(text, at or time.localtime())
 
 

@@ -44,6 +44,8 @@ pub(crate) struct Config {
     /// For sets, counters and broadcast, whether servers that are down at the end need no final read,
     /// and may lose the updates that they acknowledged.
     pub(crate) survivors_only: bool,
+    /// Whether two servers that report `leader` in the same term violate `election_safety`.
+    pub(crate) one_leader_per_term: bool,
     /// The CPU time after which a step counts as hung. Starting a process may take three times as long.
     pub(crate) step_limit: Span,
     /// The maximum number of steps and messages of all programs in one run. Timers of 1 ms or more
@@ -140,6 +142,7 @@ impl Default for Config {
             max_writes_per_key: None,
             recovery: Span::secs(10),
             survivors_only: false,
+            one_leader_per_term: true,
             step_limit: Span::secs(2),
             max_events: 500_000,
             real_time: false,

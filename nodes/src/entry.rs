@@ -1,10 +1,12 @@
 //! The catalog entry: wraps each run of the engine in a session.
 
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::check::Explanation;
 use rehearsal_sim::divergence::Divergence;
+use rehearsal_sim::log_facts;
 use rehearsal_sim::observe::{ObservedRun, Step, Window};
 use rehearsal_sim::plan::{Expect, Fault, Plan, RunOptions, Target};
 use rehearsal_sim::record::{Record, Violation, ViolationKind};
@@ -88,6 +90,10 @@ fn attempt(
 fn adjust(record: &mut Record, session: &Session) {
     if let Some(nemesis) = &session.nemesis {
         record.strikes.iter_mut().for_each(|strike| nemesis.restore(strike));
+    }
+    if session.workload != Workload::LinKv {
+        // Other workloads rarely have a replicated log, so its checks are not missing.
+        log_facts::INVARIANTS.iter().for_each(|it| record.head.omit_if_unexercised(it.name));
     }
     let has_lagged = session.pacer.lagged_badly(Span(record.head.virtual_ns));
     let failure = session.failure.get().map(|(failure, _)| failure);
@@ -197,5 +203,12 @@ impl ScriptDriver for SearchOnly {
 
     fn observed_run(&self) -> Option<ObservedRun> {
         Some(observed_run)
+    }
+
+    fn subtypes_in(&self, plan: &Plan) -> Vec<String> {
+        let (plan, session) = prepare(plan, plan.seed, false);
+        session.types.replace(Some(BTreeSet::new()));
+        session.enter(|| (ENGINE.run)(&plan, plan.seed, &RunOptions::QUIET));
+        session.types.take().into_iter().flatten().collect()
     }
 }

@@ -41,6 +41,15 @@ impl Envelope {
         serde_json::from_str(&self.body).unwrap_or_default()
     }
 
+    /// The body's `type`, if it is a string without escapes.
+    pub(crate) fn body_type(&self) -> Option<&str> {
+        #[derive(serde::Deserialize)]
+        struct Typed<'a> {
+            r#type: &'a str,
+        }
+        serde_json::from_str::<Typed<'_>>(&self.body).ok().map(|body| body.r#type)
+    }
+
     pub(crate) fn reply(&self, mut body: Value) -> Envelope {
         body["in_reply_to"] = self.json()["msg_id"].take();
         Envelope::new(&self.dest, &self.src, &body)
@@ -78,6 +87,12 @@ impl Kinds for Message {
 }
 
 impl protocol::Message for Message {
+    const HAS_SUBTYPES: bool = true;
+
+    fn subtype(&self) -> Option<&str> {
+        self.1.body_type()
+    }
+
     fn size(&self) -> u32 {
         u32::try_from(self.1.body.len()).unwrap_or(u32::MAX)
     }

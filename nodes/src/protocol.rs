@@ -8,8 +8,9 @@ use rehearsal_sim::effects::Effects;
 use rehearsal_sim::history::CallId;
 use rehearsal_sim::invariant::{Evidence, Invariant, InvariantViolation, Monitor, ObservedEvent};
 use rehearsal_sim::kinds;
+use rehearsal_sim::log_facts::{Fact, HasFacts};
 use rehearsal_sim::metrics::MetricDefinitions;
-use rehearsal_sim::protocol::{self, Boot, Input, NodeId, NodeStatus, Protocol, RoleInfo};
+use rehearsal_sim::protocol::{self, Boot, Input, Kinds, NodeId, NodeStatus, Protocol, RoleInfo};
 use rehearsal_sim::service::Outcome;
 use rehearsal_sim::uses::{Feature, Uses};
 use serde_json::Value;
@@ -59,16 +60,25 @@ pub(crate) enum Timer {
     HealthCheck,
     Timeout(u64),
     FinalReads,
+    /// The asynchronous write with this number is durable.
+    Synced(u64),
 }
-kinds!(Timer { Wake, HealthCheck, Timeout, FinalReads });
+kinds!(Timer { Wake, HealthCheck, Timeout, FinalReads, Synced });
 
 pub(crate) enum Event {
     Invoked(CallId, NodeId, Request),
     Completed(CallId, Outcome<Reply>),
     FinalRead(NodeId, Request, Reply),
     Failed(NodeId, Failure),
+    Log(Fact),
 }
-kinds!(Event { Invoked, Completed, FinalRead, Failed });
+kinds!(Event { Invoked, Completed, FinalRead, Failed, Log });
+
+impl HasFacts for Event {
+    fn fact(&self) -> Option<&Fact> {
+        if let Event::Log(fact) = self { Some(fact) } else { None }
+    }
+}
 
 impl fmt::Debug for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -77,6 +87,7 @@ impl fmt::Debug for Event {
             Event::Completed(call, outcome) => format!("Completed #{}: {outcome:?}", call.0),
             Event::FinalRead(server, _, reply) => format!("FinalRead of {server:?}: {reply:?}"),
             Event::Failed(server, failure) => format!("Failed: {server:?}, {}", failure.property()),
+            Event::Log(fact) => format!("{fact:?}"),
         }))
     }
 }
@@ -148,7 +159,13 @@ impl Protocol for Node {
             citation: GUIDE,
             new: |_| Box::new(Availability::default()),
         },
+        Event::ELECTION_SAFETY,
+        Event::LEADER_COMPLETENESS,
+        Event::STATE_MACHINE_SAFETY,
+        Event::APPLIED_IN_ORDER,
+        Event::MONOTONIC_COMMIT,
     ];
+    const DIGESTED_EVENTS: usize = 4;
     const METRICS: &'static [&'static str] = &[
         "server_messages",
         "service_requests",
@@ -189,7 +206,8 @@ impl Protocol for Node {
         let uses = Uses::default()
             .on(Feature::Disk, &[Role::Server])
             .on(Feature::WallClock, &[Role::Server])
-            .leader(&["leader"]);
+            .leader(&["leader"])
+            .first_kinds(Message::KINDS.len(), 4, Node::DIGESTED_EVENTS);
         Some(if config.workload.is_none_or(Workload::has_keys) {
             uses.with(Feature::Keys)
         } else {

@@ -1,8 +1,10 @@
 //! A server: passes the engine's inputs to a program, and turns its output into effects.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
+use std::fmt;
 use std::rc::Rc;
 
+use rehearsal_sim::log_facts::{Fact, LogEntry};
 use rehearsal_sim::protocol::{Input, NodeId, NodeStatus, Protocol, RecoveredRecord};
 use rehearsal_sim::time::{LocalTime, Span};
 use serde_json::{Value, json};
@@ -11,7 +13,7 @@ use crate::config::Workload;
 use crate::failure::{Failure, excerpt};
 use crate::message::{Envelope, Kind, Message};
 use crate::process::{Driver, Step};
-use crate::protocol::{Fx, Node, Timer, fail};
+use crate::protocol::{Event, Fx, Node, Timer, fail};
 use crate::session::Session;
 
 /// The sender of `init` and `topology`, which bypass the network.
@@ -31,6 +33,10 @@ pub(crate) struct Server {
     me: NodeId,
     id: String,
     pub(crate) status: NodeStatus,
+    /// Whether the program has written asynchronously. Its messages then no longer wait for the disk.
+    waits_for_disk: bool,
+    /// The replies to asynchronous writes that are not durable yet, by number.
+    syncs: BTreeMap<u64, Envelope>,
     /// The setup request that awaits its reply, and when it was sent.
     setup: Option<(&'static str, LocalTime)>,
     /// Client requests that arrived during setup.
@@ -62,6 +68,8 @@ impl Server {
             me,
             id,
             status: NodeStatus::NONE,
+            waits_for_disk: false,
+            syncs: BTreeMap::new(),
             setup: None,
             held: Vec::new(),
             inbox: VecDeque::new(),
@@ -90,6 +98,10 @@ impl Server {
             }
             Input::Timer(Timer::Wake) => {
                 self.wake = None;
+                self.run(fx);
+            }
+            Input::Timer(Timer::Synced(number)) => {
+                self.inbox.extend(self.syncs.remove(&number));
                 self.run(fx);
             }
             Input::Timer(_) => self.check_health(fx),
@@ -162,11 +174,13 @@ impl Server {
                 Failure::Invalid(format!("sent an invalid request to `{LOCAL_SERVICE}`: {body}"))
             }),
             (_, Some((to, kind))) => {
+                self.session.note_type(&message);
                 fx.count("server_messages", u64::from(kind == Kind::Peer));
                 if kind != Kind::Reply {
                     self.session.count_internal_message();
                 }
-                fx.send_synced(to, Message(kind, message));
+                let send = if self.waits_for_disk { Fx::send } else { Fx::send_synced };
+                send(fx, to, Message(kind, message));
                 Ok(())
             }
             (dest, None) => {
@@ -206,6 +220,12 @@ impl Server {
         Ok(())
     }
 
+    /// Passes a fact to the invariants at the time at which a message would leave.
+    fn report(&self, fact: Fact, fx: &mut Fx<'_>) {
+        let emit = if self.waits_for_disk { Fx::emit } else { Fx::emit_synced };
+        emit(fx, Event::Log(fact));
+    }
+
     /// Handles a request to the node's own storage and status service. Returns `None` if it is
     /// invalid.
     fn serve_locally(&mut self, request: &Envelope, fx: &mut Fx<'_>) -> Option<()> {
@@ -224,14 +244,55 @@ impl Server {
             }
             "status" => {
                 let rank = Node::RANKS.iter().find(|role| body["role"] == **role)?;
-                self.status = NodeStatus { rank, epoch: body["term"].as_u64()? };
+                let status = NodeStatus { rank, epoch: body["term"].as_u64()? };
+                let is_new = std::mem::replace(&mut self.status, status) != status;
+                let has_terms = status.epoch > 0 && self.session.config.one_leader_per_term;
+                if is_new && has_terms && *rank == "leader" {
+                    self.report(Fact::Elected(status.epoch), fx);
+                }
             }
-            _ => return None,
+            _ => self.report(fact(&body, self.status)?, fx),
         }
-        if kind == "load" || !body["msg_id"].is_null() {
+        if body["async"] == true && matches!(kind, "append" | "rewrite") {
+            let number = self.syncs.last_key_value().map_or(0, |(last, _)| last + 1);
+            self.syncs.insert(number, request.reply(reply));
+            self.waits_for_disk = true;
+            fx.arm_synced(Timer::Synced(number), Span::ZERO);
+        } else if kind == "load" || !body["msg_id"].is_null() {
             self.inbox.push_back(request.reply(reply));
         }
         Some(())
+    }
+}
+
+/// Reads a report about the program's replicated log. Returns `None` if it is invalid.
+fn fact(body: &Value, status: NodeStatus) -> Option<Fact> {
+    let optional =
+        |value: &Value| if value.is_null() { Some(None) } else { value.as_u64().map(Some) };
+    let index = body["index"].as_u64()?;
+    Some(match body["type"].as_str()? {
+        "committed" => Fact::Committed(index),
+        "restored" => Fact::Restored(index),
+        "applied" => {
+            let command = body.get("command").filter(|command| !command.is_null());
+            let command = command.map(|command| Json(command.to_string()));
+            Fact::Applied(index, LogEntry::new(optional(&body["term"])?, command))
+        }
+        "log" if status.rank == "leader" => {
+            let terms = body["terms"].as_array()?.iter().map(optional).collect::<Option<_>>()?;
+            Fact::LeaderLog { term: status.epoch, first: index, terms }
+        }
+        _ => return None,
+    })
+}
+
+/// A program's command, with its keys in a fixed order.
+#[derive(Hash)]
+struct Json(String);
+
+impl fmt::Debug for Json {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&excerpt(&self.0))
     }
 }
 

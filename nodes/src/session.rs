@@ -2,6 +2,7 @@
 //! and a catalog entry cannot carry data.
 
 use std::cell::{Cell, OnceCell, RefCell};
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use rehearsal_sim::check::Explanation;
@@ -13,7 +14,7 @@ use crate::Program;
 use crate::config::{Config, Workload};
 use crate::failure::Failure;
 use crate::lag::Pacer;
-use crate::message::Kind;
+use crate::message::{Envelope, Kind};
 use crate::nemesis::Nemesis;
 use crate::process::Driver;
 use crate::services::{self, Services};
@@ -55,6 +56,8 @@ pub(crate) struct Session {
     pub(crate) counterexample: OnceCell<Explanation>,
     /// The first error reply that indicates a defect in the program.
     pub(crate) first_error: OnceCell<String>,
+    /// Each `body.type` that the programs have sent, if a search asks for them.
+    pub(crate) types: RefCell<Option<BTreeSet<String>>>,
     pub(crate) pacer: Pacer,
     /// The process that runs the servers of a WASI program.
     pub(crate) wasi_host: RefCell<Option<Host>>,
@@ -91,6 +94,7 @@ impl Session {
             failure: OnceCell::new(),
             counterexample: OnceCell::new(),
             first_error: OnceCell::new(),
+            types: RefCell::default(),
             pacer: Pacer::default(),
             wasi_host: RefCell::default(),
             progress: Cell::default(),
@@ -136,6 +140,12 @@ impl Session {
     pub(crate) fn count_internal_message(&self) {
         let count = u64::from(!self.are_final_reads_due.get());
         self.internal_messages.set(self.internal_messages.get() + count);
+    }
+
+    pub(crate) fn note_type(&self, message: &Envelope) {
+        if let Some(types) = &mut *self.types.borrow_mut() {
+            types.extend(message.body_type().map(str::to_owned));
+        }
     }
 
     /// Finds the destination of a program's message.

@@ -41,6 +41,8 @@ mod narration;
 mod newcomer;
 mod node_launchers;
 #[cfg(unix)]
+mod node_logs;
+#[cfg(unix)]
 mod node_solutions;
 mod nodes;
 #[cfg(unix)]

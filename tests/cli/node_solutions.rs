@@ -76,7 +76,7 @@ struct Subject {
 
 fn subjects() -> Vec<Subject> {
     let count = std::env::var("REHEARSAL_SOLUTION_SEEDS").map_or(1, |text| text.parse().unwrap());
-    let workloads = PROGRAMS.iter().map(|bundled| {
+    let workloads = PROGRAMS.iter().filter(|one| one.name != "maelstrom/explore").map(|bundled| {
         let plan = load(&Request::of(bundled.name), &[ENTRY]).unwrap().plan;
         let attempts = (0..count).map(|seed| vec![(plan.clone(), seed)]).collect();
         Subject { name: bundled.name.replace("maelstrom/", ""), attempts }

@@ -8,9 +8,14 @@ use serde_json::Value;
 
 use crate::cli::support::{CommandOutput, TestDir, after_label, example, words};
 
+/// The bundled scenarios that are named after their workload.
+fn workloads() -> impl Iterator<Item = &'static str> {
+    PROGRAMS.iter().map(|one| one.name).filter(|name| *name != "maelstrom/explore")
+}
+
 /// Runs a command line that contains `--bin` already.
 fn rerun(dir: &TestDir, bug: &str, line: &str) -> CommandOutput {
-    let mut workloads = PROGRAMS.iter().map(|one| one.name.trim_start_matches("maelstrom/"));
+    let mut workloads = workloads().map(|name| name.trim_start_matches("maelstrom/"));
     let workload = workloads.find(|name| line.contains(name)).unwrap_or_default();
     let mut command = dir.command(&[]);
     command.args(words(line.trim_start_matches("rehearsal ")));
@@ -35,8 +40,8 @@ fn violates(bug: &str, workload: &str, property: &str, text: &str) -> Value {
 #[test]
 #[ignore = "full tier"]
 fn a_single_copy_passes_every_workload_without_faults() {
-    assert_eq!(PROGRAMS.len(), 10);
-    for name in PROGRAMS.iter().map(|one| one.name) {
+    assert_eq!(workloads().count(), 10);
+    for name in workloads() {
         // Remove the faults, because a single copy is unavailable during a partition.
         let line = format!("run {name} --no-trace --set fault=[] --set duration=8s");
         assert_eq!(run(&TestDir::new(), "", &line).exits(0).err, "");
@@ -46,7 +51,7 @@ fn a_single_copy_passes_every_workload_without_faults() {
 #[test]
 #[ignore = "full tier"]
 fn traces_have_no_debug_notation() {
-    for name in PROGRAMS.iter().map(|one| one.name) {
+    for name in workloads() {
         let line = format!("trace {name} --format jsonl --set fault=[] --set duration=2s");
         let trace = run(&TestDir::new(), "", &line).exits(0).out;
         assert!(trace.contains("Completed #"), "{name}");

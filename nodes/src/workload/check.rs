@@ -56,7 +56,7 @@ impl Monitor<Event> for Checker {
                 self.final_reads.retain(|(other, ..)| other != server);
                 self.final_reads.push((*server, note.at, reply.clone()));
             }
-            Event::Failed(..) => {}
+            Event::Failed(..) | Event::Log(_) => {}
         }
         Ok(())
     }

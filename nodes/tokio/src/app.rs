@@ -1,8 +1,10 @@
 //! The interface between a program and the simulator.
 
+use std::hash::Hash;
 use std::sync::Arc;
 use std::{fmt, io};
 
+use rehearsal_sim::log_facts::{Fact, LogEntry};
 use rehearsal_sim::protocol::{Config, NoConfig, NodeStatus};
 use rehearsal_sim::service::Service;
 
@@ -20,6 +22,9 @@ pub trait App: 'static {
     const CLIENTS: u32 = 3;
     /// The roles that servers report with [`Node::set_status`], such as `leader` and `follower`.
     const ROLES: &'static [&'static str] = &[];
+    /// Whether the servers replicate a log. They then get the consensus invariants, which read
+    /// [`Node::set_status`], [`Node::applied`], [`Node::committed`] and [`Node::leader_log`].
+    const REPLICATES_LOG: bool = false;
     /// The counters of [`Node::count`] that scenarios may use in `[[expect]]`.
     const METRICS: &'static [&'static str] = &[];
     /// One line per counter, `name | label | meaning`, for reports and `list metrics`.
@@ -57,6 +62,7 @@ pub struct Node<C = NoConfig> {
     pub(crate) host: Host,
     pub(crate) config: Arc<C>,
     pub(crate) roles: &'static [&'static str],
+    pub(crate) replicates_log: bool,
     pub(crate) name: String,
     pub(crate) index: usize,
     pub(crate) servers: u32,
@@ -98,6 +104,46 @@ impl<C> Node<C> {
     pub fn set_status(&self, role: &'static str, term: u64) {
         assert!(self.roles.contains(&role), "add the role {role:?} to `App::ROLES`");
         self.host.report(|output| output.status = Some(NodeStatus { rank: role, epoch: term }));
+        if self.replicates_log && role == "leader" {
+            self.report(Fact::Elected(term));
+        }
+    }
+
+    /// Reports that the server has applied a log entry. `term` is 0 if entries have none, and `command`
+    /// is `None` for a no-op or a configuration.
+    ///
+    /// # Panics
+    /// Without [`App::REPLICATES_LOG`], like the other reports about the log.
+    #[track_caller]
+    pub fn applied<T>(&self, index: u64, term: u64, command: Option<T>)
+    where
+        T: fmt::Debug + Hash + Send + Sync + 'static,
+    {
+        self.report(Fact::Applied(index, LogEntry::new((term > 0).then_some(term), command)));
+    }
+
+    /// Reports that the server has replaced its state with a snapshot that ends at `index`.
+    #[track_caller]
+    pub fn restored(&self, index: u64) {
+        self.report(Fact::Restored(index));
+    }
+
+    /// Reports the server's commit index.
+    #[track_caller]
+    pub fn committed(&self, index: u64) {
+        self.report(Fact::Committed(index));
+    }
+
+    /// Reports the log of the leader of `term`: the terms of its entries from index `first` to the end.
+    #[track_caller]
+    pub fn leader_log(&self, term: u64, first: u64, terms: impl IntoIterator<Item = u64>) {
+        self.report(Fact::LeaderLog { term, first, terms: terms.into_iter().map(Some).collect() });
+    }
+
+    #[track_caller]
+    fn report(&self, fact: Fact) {
+        assert!(self.replicates_log, "set `App::REPLICATES_LOG` to report {fact:?}");
+        self.host.report(|output| output.facts.push(fact));
     }
 
     /// Adds to a counter, which is summed over all nodes and appears in the run's metrics.

@@ -22,6 +22,7 @@ use crate::{logs, repeat};
 pub const fn entry<A: App>() -> Entry {
     Entry {
         roles: roles::<A>,
+        events: if A::REPLICATES_LOG { engine::<A>().events } else { &[] },
         run: checked::<A>,
         twins: twins::<A>,
         stage: stage::<A>,

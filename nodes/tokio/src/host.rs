@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use rehearsal_sim::kinds;
+use rehearsal_sim::log_facts::Fact;
 use rehearsal_sim::protocol::{NodeStatus, Protocol};
 use rehearsal_tokio_overrides::{Clocks, set_clocks};
 use tokio::sync::watch;
@@ -40,6 +41,7 @@ pub(crate) struct Output {
     pub(crate) logs: Vec<String>,
     pub(crate) counts: Vec<(&'static str, u64)>,
     pub(crate) status: Option<NodeStatus>,
+    pub(crate) facts: Vec<Fact>,
     /// The property and the description of the first violation, as the engine expects them.
     pub(crate) violation: Option<(&'static str, String)>,
     pub(crate) exit: Option<&'static str>,

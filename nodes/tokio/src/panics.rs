@@ -17,6 +17,7 @@ const REAL_SOCKET: &str = "a task used a real socket or signal: replace `tokio::
 pub(crate) fn install_hook() {
     static INSTALLED: Once = Once::new();
     INSTALLED.call_once(|| {
+        rehearsal_experiments::panics::install_hook();
         let previous = take_hook();
         set_hook(Box::new(move |info| {
             let Some(host) = Host::try_current() else { return previous(info) };

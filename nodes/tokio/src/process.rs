@@ -10,10 +10,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rehearsal_sim::assessment::{Assessment, JobStatus};
-use rehearsal_sim::authoring::{ClientServer, NoEvent};
+use rehearsal_sim::authoring::ClientServer;
 use rehearsal_sim::bug::NoBugs;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::invariant::Invariant;
+use rehearsal_sim::log_facts::{self, Fact};
 use rehearsal_sim::protocol::{
     Boot, ConnectionEvent, Defect, Input, NodeId, NodeStatus, Protocol, Reachability, StreamId,
 };
@@ -51,7 +52,8 @@ impl<A: App> Engine for Process<A> {}
 impl<A: App> Protocol for Process<A> {
     const NAME: &'static str = A::NAME;
     const SUMMARY: &'static str = "A tokio program.";
-    const INVARIANTS: &'static [Invariant<NoEvent>] = &[];
+    const INVARIANTS: &'static [Invariant<Fact>] =
+        if A::REPLICATES_LOG { log_facts::INVARIANTS } else { &[] };
     const METRICS: &'static [&'static str] = A::METRICS;
     const RANKS: &'static [&'static str] = A::ROLES;
     const USES_CONNECTIONS: bool = true;
@@ -62,7 +64,7 @@ impl<A: App> Protocol for Process<A> {
     type Message = net::Frame;
     type Timer = Timer;
     type Record = fs::Record;
-    type Event = NoEvent;
+    type Event = Fact;
 
     fn boot(boot: Boot<'_, Self>, fx: &mut Effects<'_, Self>) -> Self {
         let count = |role| fx.all(role).map(|_| 1).sum::<u32>();
@@ -75,6 +77,7 @@ impl<A: App> Protocol for Process<A> {
             host: host.clone(),
             config: Arc::new(fx.config().clone()),
             roles: A::ROLES,
+            replicates_log: A::REPLICATES_LOG,
             name: name.clone(),
             index: index as usize,
             servers,
@@ -257,6 +260,7 @@ impl<A: App> Process<A> {
             resume_unwind(Box::new(violation));
         }
         output.counts.into_iter().for_each(|(name, by)| fx.count(name, by));
+        output.facts.into_iter().for_each(|fact| fx.emit(fact));
         self.status = output.status.unwrap_or(self.status);
         output.exit
     }

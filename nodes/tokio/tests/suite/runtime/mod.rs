@@ -3,6 +3,7 @@
 mod clients;
 mod determinism;
 mod diagnostics;
+mod log_facts;
 mod outages;
 mod setup;
 mod tasks;
