@@ -28,9 +28,9 @@ const EVENTS_PER_STATE: u64 = 2;
 /// A case gets no further runs after this many events, or after `MAX_RUNS` runs.
 const MAX_EVENTS: u64 = 50_000;
 const MAX_RUNS: u64 = 24;
-/// With this many messages in flight, a run is checked for a cycle of messages. A storm would take a
-/// minute to reach the default limit.
-const SUSPECTED_STORM: u64 = 2_000;
+/// At each of these numbers of messages in flight, a run is checked for a cycle of messages. A storm
+/// would take a minute to reach the default limit.
+const SUSPECTED_STORMS: [u64; 3] = [2_000, 8_000, 32_000];
 
 /// The faults that a test permits.
 #[derive(Clone)]
@@ -138,6 +138,7 @@ fn setup(
     }
     let mut space = Space::new(entry, &plan, kinds, plan.duration.0 / 5 * 2);
     space.spared.clone_from(&faults.spared);
+    space.reorders = faults.permits(FaultKind::Reordering);
     if let Some(max_faults) = faults.max_faults {
         (space.max_faults, space.max_times) = (max_faults, 1);
     }
@@ -234,8 +235,9 @@ impl Campaign<'_> {
         run: ObservedRun,
         trial: &mut Trial,
     ) -> (Observed, String) {
-        if !trial.candidate.setup.text.contains("[limits]") {
-            let default = std::mem::replace(&mut trial.plan.limits.in_flight, SUSPECTED_STORM);
+        let has_limits = trial.candidate.setup.text.contains("[limits]");
+        for limit in SUSPECTED_STORMS.into_iter().filter(|_| !has_limits) {
+            let default = std::mem::replace(&mut trial.plan.limits.in_flight, limit);
             let observed = trial.run(run, &RunOptions::QUIET);
             let RunSummary { violations, seed, .. } = &observed.record.head;
             if violations.iter().all(|violation| violation.property != "message_storm") {
@@ -244,7 +246,7 @@ impl Campaign<'_> {
             }
             let traced = || (self.entry.run)(&trial.plan, *seed, &RunOptions::TRACED);
             if state.findings.knows(violations) || traced().message_cycle().is_some() {
-                return (observed, format!("\n[limits]\nin_flight = {SUSPECTED_STORM}\n"));
+                return (observed, format!("\n[limits]\nin_flight = {limit}\n"));
             }
             trial.plan.limits.in_flight = default;
         }

@@ -103,12 +103,15 @@ fn duplication_and_reordering_can_be_left_out() {
     let in_order = test::<TWO_PANICS>().without(FaultKind::Reordering).run().unwrap_err();
     assert!(in_order.scenario.unwrap().contains("order = \"fifo\""), "shrinking added reordering");
     let calm = test::<ECHO>().without(FaultKind::BackgroundLoss).without(FaultKind::TornWrite);
-    let (calm, runner) = (calm.strategy(), &mut proptest::test_runner::TestRunner::deterministic());
-    for _ in 0..20 {
+    let calm = calm.without(FaultKind::Reordering).strategy();
+    let runner = &mut proptest::test_runner::TestRunner::deterministic();
+    for _ in 0..60 {
         use proptest::strategy::{Strategy as _, ValueTree as _};
         let text = calm.new_tree(runner).unwrap().current().toml;
         let settings = text.split("[[fault]]").next().unwrap();
         assert!(!settings.contains("loss") && !settings.contains("torn"), "{text}");
+        let overtakes = |fault: &str| fault.contains("clog") && fault.contains("messages");
+        assert!(!text.split("[[fault]]").any(overtakes), "{text}");
     }
 }
 

@@ -308,7 +308,7 @@ impl Generator<'_> {
             0..7 => LinkSelector::Directed { from: own, to: others },
             _ => LinkSelector::Directed { from: others, to: own },
         };
-        Scope { ends, messages: Vec::from_iter(kind) }
+        Scope { ends, messages: Vec::from_iter(kind.filter(|_| !is_clog || self.space.reorders)) }
     }
 
     /// Chooses the two sides of a partition. The first contains the site's node. With `is_partial`,

@@ -25,6 +25,8 @@ pub struct Space {
     pub heal: u64,
     /// Whether servers that are down at `heal` are restarted then, unless they crashed permanently.
     pub restarts_at_heal: bool,
+    /// Whether a clog may hold back one kind of message, which lets others overtake it on a FIFO link.
+    pub reorders: bool,
     /// The median network latency in nanoseconds, clamped to a usable range. Fault durations and
     /// delays are scaled by it.
     pub latency: u64,
@@ -48,6 +50,7 @@ impl Space {
             max_times: 12,
             heal,
             restarts_at_heal: false,
+            reorders: true,
             latency: plan.network.latency.median().0.max(MIN_LATENCY).min(heal / 16),
             entry: entry.with_kinds_of(plan),
             nodes: plan.nodes.iter().map(|node| (node.name.clone(), node.role)).collect(),
