@@ -16,7 +16,7 @@ use super::{Failure, console, exec, options, progress};
 /// Runs of an external program cost far more than those of a built-in protocol, so shrinking and
 /// exploration get smaller budgets.
 pub(super) const SWEEP_SHRINK_BUDGET: Budget = Budget { runs: 75, events: 100_000 };
-pub(super) const SHRINK_RUNS: u64 = 500;
+pub(super) const SHRINK_RUNS: u64 = 2_000;
 pub(super) const EXPLORE_RUNS: u64 = 200;
 
 /// The value of `--bin`, as the user typed it.

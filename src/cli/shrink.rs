@@ -26,7 +26,7 @@ pub(crate) struct Args {
     /// The failing seed [default: the scenario's seed]
     #[arg(long, value_name = "N", value_parser = options::seed, allow_negative_numbers = true)]
     seed: Option<u64>,
-    /// Maximum number of runs; the original scenario always runs [default: 10000, or 500 with --bin]
+    /// Maximum number of runs; the original scenario always runs [default: 10000, or 2000 with --bin]
     #[arg(long, value_name = "N", value_parser = options::number, allow_negative_numbers = true)]
     runs: Option<u64>,
     /// Wall-clock limit. Keeps the smallest scenario found so far, so the result
