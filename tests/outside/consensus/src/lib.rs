@@ -1,30 +1,27 @@
-//! Runs two unmodified consensus libraries from crates.io in the simulator: `raft` (TiKV's raft-rs)
-//! and `omnipaxos`. They use the same clients, faults and invariants as the bundled protocols.
-//!
-//! ```text
-//!                                   propose, tick, receive
-//!   workload --> LeaderClient <--> Server ----------------> Library adapter <--> disk, other servers
-//!                                     ^                           |
-//!                                     '---- committed entries ----'
-//! ```
-//!
-//! [`library`] defines the trait that an adapter implements. [`node`] has the parts that all
-//! adapters share: request handling, sessions, the key-value store, ticks and disk recovery.
-//! `docs/guides/outside-implementations.md` reports how the libraries behave under faults.
+//! Adapters that run unmodified libraries from crates.io, most of them on
+//! [`rehearsal::replicated_log`]. `docs/guides/outside-implementations.md` reports the results.
 
-pub mod library;
-pub mod node;
+pub mod foca_adapter;
+mod ids;
+pub mod noraft_adapter;
 pub mod omni;
 #[cfg(not(all(target_os = "macos", target_arch = "aarch64")))]
 pub mod raft_rs;
+#[cfg(not(all(target_os = "macos", target_arch = "aarch64")))]
+pub mod raft_rs_blocking;
+pub mod search;
 
+use ::noraft;
 use rehearsal::prelude::Entry;
-
-pub use node::LibraryNode;
+use rehearsal::replicated_log::ReplicatedLog;
 
 /// The protocols that this crate adds to the bundled ones.
 pub static OWN: &[Entry] = &[
     #[cfg(not(all(target_os = "macos", target_arch = "aarch64")))]
-    Entry::of::<LibraryNode<raft_rs::RaftRs>>(),
-    Entry::of::<LibraryNode<omni::Omni>>(),
+    Entry::shared::<ReplicatedLog<raft_rs::RaftRs>>(),
+    Entry::shared::<ReplicatedLog<omni::Omni>>(),
+    Entry::shared::<ReplicatedLog<noraft_adapter::Noraft>>(),
+    #[cfg(not(all(target_os = "macos", target_arch = "aarch64")))]
+    Entry::shared::<ReplicatedLog<raft_rs_blocking::RaftRsBlocking>>(),
+    Entry::shared::<foca_adapter::Member>(),
 ];

@@ -1,4 +1,4 @@
-//! The `rehearsal` command line, with both libraries added to the bundled protocols.
+//! The `rehearsal` command line, with the adapters added to the bundled protocols.
 
 use rehearsal::protocols::catalog::CATALOG as BUILT_IN;
 use rehearsal_consensus::OWN;

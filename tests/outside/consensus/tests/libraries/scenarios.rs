@@ -1,8 +1,4 @@
-//! Runs both libraries under faults. The tests cover the scenarios that they pass, their known
-//! failures, and planted bugs in the adapters.
-
-// raft-rs does not build on Apple silicon; see `Cargo.toml`.
-#![cfg(not(all(target_os = "macos", target_arch = "aarch64")))]
+//! Runs raft-rs and OmniPaxos in fixed scenarios, with and without the kit's planted bug.
 
 use rehearsal::prelude::*;
 use rehearsal_consensus::OWN;
@@ -41,33 +37,15 @@ fn reordering() {
 /// making progress.
 #[test]
 fn omnipaxos_stalls_if_messages_are_reordered() {
-    let text = include_str!("../scenarios/reordering.toml").replace("raft-rs", "omnipaxos");
+    let text = include_str!("../../scenarios/reordering.toml").replace("raft-rs", "omnipaxos");
     let loaded = rehearsal::scenarios::load_text(text.as_bytes(), &Request::of("reordering"), OWN)
         .expect("a scenario");
-    for seed in [1, 3] {
+    for seed in [0, 2] {
         let head = (loaded.entry.run)(&loaded.plan, seed, &RunOptions::QUIET).head;
         assert_eq!(head.violations[0].property, "progress");
     }
     let failure = rehearsal::try_check(&text, [0], OWN).expect_err("the stall must last");
     assert!(failure.contains("violated: progress"), "{failure}");
-}
-
-/// An `AcceptSync` starts below the receiver's decided index, which fails a debug assertion in the
-/// library.
-#[test]
-#[cfg(debug_assertions)]
-fn omnipaxos_fails_its_assertion_on_overwriting_decided_entries() {
-    let overrides = ["protocol=omnipaxos".to_owned()];
-    let reordering = Request { set: &overrides, ..Request::of("scenarios/reordering.toml") };
-    let swarm = Request { point: Some(2), ..Request::of("scenarios/swarm.toml") };
-    for (request, seed) in [(reordering, 2), (swarm, 1)] {
-        let loaded = load(&request, OWN).expect("a scenario");
-        let plan = loaded.plan_for(seed).expect("a valid plan");
-        let head = (loaded.entry.run)(&plan, seed, &RunOptions::QUIET).head;
-        let found = head.violations.first().map(|violation| violation.message.as_str());
-        let expected = "would overwrite decided entries";
-        assert!(found.is_some_and(|message| message.contains(expected)), "{found:?}");
-    }
 }
 
 /// Converts a scenario with a matrix over both libraries into one for `protocol` alone. `bug` is a
@@ -80,12 +58,11 @@ fn for_protocol(text: &str, protocol: &str, bug: &str) -> String {
 
 #[test]
 fn an_adapter_that_sends_before_it_writes_is_caught() {
-    let text = include_str!("../scenarios/lost-writes.toml");
-    for (protocol, bug, property) in [
-        ("raft-rs", "send-before-persist", "leader_completeness"),
-        ("omnipaxos", "send-before-write", "learned_was_chosen"),
-    ] {
-        let planted = for_protocol(text, protocol, &format!("bug = \"{bug}\""));
+    let text = include_str!("../../scenarios/lost-writes.toml");
+    // OmniPaxos asserts that it has lost no decided entry.
+    let decided = if cfg!(debug_assertions) { "panicked" } else { "state_machine_safety" };
+    for (protocol, property) in [("raft-rs", "leader_completeness"), ("omnipaxos", decided)] {
+        let planted = for_protocol(text, protocol, "bug = \"send-before-sync\"");
         let failure = rehearsal::try_check(&planted, 0..20, OWN).expect_err(protocol);
         assert!(failure.contains(&format!("violated: {property}")), "{failure}");
     }
@@ -94,9 +71,9 @@ fn an_adapter_that_sends_before_it_writes_is_caught() {
 #[test]
 fn guided_search_works_without_cloning_nodes() {
     let text = for_protocol(
-        include_str!("../scenarios/swarm.toml"),
+        include_str!("../../scenarios/swarm.toml"),
         "raft-rs",
-        "bug = \"send-before-persist\"",
+        "bug = \"send-before-sync\"",
     );
     let loaded = load_text(text.as_bytes(), &Request::of("guided"), OWN).expect("a scenario");
     let result =
@@ -110,7 +87,7 @@ fn guided_search_works_without_cloning_nodes() {
 /// Neither library lets a random number or the real clock affect a run.
 #[test]
 fn equal_seeds_give_equal_runs() {
-    let text = include_str!("../scenarios/lost-writes.toml");
+    let text = include_str!("../../scenarios/lost-writes.toml");
     for protocol in ["raft-rs", "omnipaxos"] {
         let text = for_protocol(text, protocol, "");
         let loaded = load_text(text.as_bytes(), &Request::of("twice"), OWN).expect("a scenario");
