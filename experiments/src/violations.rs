@@ -20,10 +20,20 @@ pub fn violations(record: &Record, found: &[Violation], code: Option<&str>) -> S
 /// Like [`violations`], for the message of a failed test. It keeps the protocol's `Debug` output
 /// verbatim, because tests search for that text.
 pub(crate) fn for_test(record: &Record, found: &[Violation]) -> String {
-    with_chains(record, found, None, |record, step| {
+    let mut text = with_chains(record, found, None, |record, step| {
         let (node, action) = record.describe_verbatim(&step.row);
         (node, step.annotate(action))
-    })
+    });
+    if found.iter().any(|violation| violation.property == "progress") {
+        if record.head.operations.ok == 0 {
+            text += "  note:     no operation succeeded in the whole run\n";
+        }
+        let states = record.final_states();
+        if !states.is_empty() {
+            text += &format!("  at the end:\n    {}\n", states.join("\n    "));
+        }
+    }
+    text
 }
 
 type Describe = for<'r> fn(&'r Record, &ChainStep<'_>) -> (&'r str, String);

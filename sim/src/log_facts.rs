@@ -269,7 +269,9 @@ impl Rule for SameEntries {
         let Fact::Applied(index, entry) = fact else { return Outcome::Skipped };
         let (first, earlier) = self.0.entry(*index).or_insert_with(|| (entry.clone(), source));
         if first.hash == entry.hash {
-            return Outcome::Holds;
+            let is_compared = earlier.node != source.node;
+            let has_content = entry.term.is_some() || entry.command.is_some();
+            return if is_compared && has_content { Outcome::Holds } else { Outcome::Skipped };
         }
         let other = cluster.name(earlier.node);
         let text = format!("applied {entry:?} at index {index}, where {other} applied {first:?}");

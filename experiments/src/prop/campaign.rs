@@ -17,6 +17,7 @@ use super::faults::FaultKind;
 use super::search::{Generated, State};
 use super::{FirstRoleScenario, FirstRoleScenarios, model_check, settings};
 use crate::case::{CaseOutcome, InconclusiveRuns};
+use crate::determinism::is_repeatable;
 use crate::explore::engine::{Candidate, Observed, Search, Setup, Trial, random_schedule};
 use crate::overtime::may_recover;
 use crate::property::{Source, load_case};
@@ -155,8 +156,14 @@ pub(super) fn run(
     let search = Search::new(base.search.seed());
     let mut campaign = Campaign { entry, faults, search, full_length_runs, undecided, smallest };
     let mut check = |state: &mut State<'_>, case: &GeneratedCase| campaign.case(state, case);
-    let coverage =
+    let mut coverage =
         base.search.run(&base.config, &strategy(entry, base, faults), &[entry], &mut check)?;
+    // A harness checks its own runs.
+    if let Some(setup) = campaign.smallest.as_ref().filter(|_| !coverage.is_harness) {
+        let run = || (entry.run)(&setup.plan, setup.plan.seed, &RunOptions::QUIET).head;
+        let (first, second) = (run(), run());
+        coverage.is_nondeterministic = is_repeatable(&first) && first.digest != second.digest;
+    }
     let Coverage { evidence, cases, .. } = &coverage;
     // The model checker stops at its first violation, which may be an accepted one.
     if let Some(setup) = campaign.smallest.as_ref().filter(|_| base.search.accepted.is_empty()) {

@@ -5,6 +5,7 @@ use rehearsal_scenarios::{Request, load_text};
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::record::{Violation, ViolationKind};
 
+use super::coverage::NONDETERMINISM;
 use super::failure::TestFailure;
 use super::run::Run;
 use super::search::Generated;
@@ -67,7 +68,8 @@ impl Counterexample {
         let run = Run::of(&text, catalog, false).ok();
         let Some((failure, run)) = run.and_then(|run| Some((run.failure(&text)?, run))) else {
             return TestFailure::inconclusive(format!(
-                "{property} was violated, but not when the scenario ran again:\n\n{text}"
+                "{property} was violated, but not when the scenario ran again. The protocol is not \
+                 deterministic: {NONDETERMINISM}.\n\n{text}"
             ));
         };
         let minimized = if is_repeatable { " and was minimized" } else { "" };

@@ -10,6 +10,9 @@ use super::faults::FaultKind;
 use crate::evidence::{Totals, is_useful};
 use crate::text::counted;
 
+pub(super) const NONDETERMINISM: &str = "two runs of one scenario differ. Look for a real clock, an \
+    unseeded random number, the order of a `HashMap`, or state that outlives a run";
+
 /// What the generated scenarios of a passing test never exercised, as observed in their runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
@@ -36,9 +39,11 @@ pub struct Coverage {
     pub missed_probes: Vec<&'static str>,
     /// Each [accepted](super::scenarios::Scenarios::accept) failure, with the number of runs that had it.
     pub accepted: Vec<(String, u64)>,
+    /// Whether two runs of one scenario differed.
+    pub(super) is_nondeterministic: bool,
     has_no_invariants: bool,
     protocol: &'static str,
-    is_harness: bool,
+    pub(super) is_harness: bool,
     /// Whether any run read data back after a restart, if any had data to lose.
     is_read_back: Option<bool>,
     pub(super) evidence: Totals,
@@ -102,7 +107,9 @@ impl Coverage {
         } else {
             ""
         };
+        let differs = if self.is_nondeterministic { NONDETERMINISM } else { "" };
         let gaps = [
+            ("not deterministic", differs.to_owned()),
             ("roles without a node fault", self.missed_roles.join(", ")),
             ("fault kinds never injected", faults.join(", ")),
             ("faults in `tables` that never occurred", tables.join(", ")),

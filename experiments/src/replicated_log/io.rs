@@ -130,8 +130,10 @@ impl<L: Library> Io<'_, '_, L> {
     }
 
     /// Applies a committed entry. `term` is 0 if entries have none, and `command` is `None` for an
-    /// entry that the library added, such as a no-op or a configuration.
+    /// entry that the library added, such as a no-op or a configuration. Panics if `index` is 0.
+    #[track_caller]
     pub fn apply(&mut self, index: u64, term: u64, command: Option<Command>) {
+        assert!(index > 0, "`Io::apply` needs an index of at least 1");
         self.fx
             .emit_synced(Fact::Applied(index, LogEntry::new((term > 0).then_some(term), command)));
         (self.memory.state.index, self.memory.state.term) = (index, term);

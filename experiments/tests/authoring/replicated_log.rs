@@ -17,6 +17,8 @@ const SOUND: u8 = 0;
 const UNSYNCED: u8 = 1;
 const TWO_LEADERS: u8 = 2;
 const LOCAL_READS: u8 = 3;
+const NEVER_APPLIES: u8 = 4;
+const UNSEEDED: u8 = 5;
 
 #[derive(Clone, Debug)]
 enum Message {
@@ -41,6 +43,10 @@ impl<const FLAW: u8> Library for Primary<FLAW> {
     }
 
     fn tick(&mut self, io: &mut Io<Self>) {
+        thread_local!(static TICKS: std::cell::Cell<u64> = const { std::cell::Cell::new(0) });
+        if FLAW == UNSEEDED {
+            self.is_eager = TICKS.replace(TICKS.get() + 1).count_ones().is_multiple_of(2);
+        }
         if self.me != NodeId(0) && (self.is_eager || io.random_timeout(0..2) == 0) {
             io.send(NodeId(0), Message::Fetch(self.log.len()));
         }
@@ -67,7 +73,9 @@ impl<const FLAW: u8> Library for Primary<FLAW> {
 
     fn flush(&mut self, io: &mut Io<Self>) {
         for (index, command) in (1..).zip(&self.log).skip(io.applied_index().try_into().unwrap()) {
-            io.apply(index, 1, Some(*command));
+            if FLAW != NEVER_APPLIES {
+                io.apply(index, 1, Some(*command));
+            }
         }
     }
 
@@ -110,6 +118,22 @@ fn wrong_libraries_fail() {
     assert_eq!(property(test::<UNSYNCED>()), "state_machine_safety");
     assert_eq!(property(test::<TWO_LEADERS>()), "election_safety");
     assert_eq!(property(test::<LOCAL_READS>()), "linearizable");
+}
+
+#[test]
+fn a_stall_shows_the_state_of_each_server() {
+    let text = test::<NEVER_APPLIES>().run().unwrap_err().to_string();
+    assert!(
+        text.contains("at the end:\n    n1 leader, applied 0, term 1\n    n2 follower"),
+        "{text}"
+    );
+}
+
+#[test]
+fn a_pass_names_nondeterminism() {
+    let report = |test: Scenarios| test.run().unwrap().to_string();
+    assert!(report(test::<UNSEEDED>()).contains("not deterministic"));
+    assert!(!report(test::<SOUND>()).contains("not deterministic"));
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Selects the crashes, restarts, pauses and data loss of the nodes on a causal chain.
 
-use super::{ChainBuilder, Row, RowKind};
+use super::{ChainBuilder, Row, RowKind, ViolationKind};
 use crate::record::{Detail, NodeFault, UnsyncedWrites};
 use crate::time::SimTime;
 
@@ -35,7 +35,8 @@ impl<'a> ChainBuilder<'a, '_> {
 
     /// Selects from the outages between two consecutive selected steps of a node. For a node that
     /// the violation is about, it keeps the first and last outage, and the first and last that lost
-    /// data. For any other node, it keeps only the first that lost data.
+    /// data. For any other node, it keeps the first that lost data, and the last restart if the
+    /// chain of a safety violation has steps of that node on both sides of it.
     ///
     /// `follows_step` is false for the outages before the node's first selected step.
     fn select_outages(&self, gap: &[&[Row<'a>]], follows_step: bool) -> Vec<(Row<'a>, String)> {
@@ -49,10 +50,14 @@ impl<'a> ChainBuilder<'a, '_> {
         // rule is waived for the first node that the violation names, if the chain has no pair of
         // conflicting events.
         let is_recent = end.id >= self.start() || (is_blamed && self.anchors.len() < 2);
+        let is_between_steps = follows_step
+            && end.kind == RowKind::Boot
+            && self.violation.kind == ViolationKind::Safety
+            && self.selected.range(end.id..).any(|(_, row)| row.node == node);
         let selected = [
             lossy.first().filter(|_| follows_step),
             lossy.last().filter(|_| is_key_node),
-            gap.last().filter(|_| is_key_node && is_recent),
+            gap.last().filter(|_| if is_key_node { is_recent } else { is_between_steps }),
         ];
         let mut found: Vec<_> =
             selected.into_iter().flatten().copied().flat_map(unannotated).collect();

@@ -1,9 +1,41 @@
 //! Selects the operations that explain a liveness violation.
 
+use std::collections::BTreeMap;
+
 use rehearsal_core::sorted::SortedSet;
 
-use super::{ChainBuilder, Row, RowKind, ViolationKind};
-use crate::record::{CallOutcome, Detail};
+use super::{ChainBuilder, Record, Row, RowKind, ViolationKind};
+use crate::record::{CallOutcome, Detail, Health};
+use crate::view::parse_log;
+
+impl Record {
+    /// Describes each running node that has a role at the end of a completely traced run, with the
+    /// numbers and the log in its view. Not a stable API.
+    #[doc(hidden)]
+    pub fn final_states(&self) -> Vec<String> {
+        let mut views = BTreeMap::<_, BTreeMap<_, _>>::new();
+        for row in self.trace.rows().filter(|_| self.trace.omitted == 0) {
+            match row.kind {
+                RowKind::Boot => drop(views.remove(&row.node)),
+                RowKind::View => row.for_each_change(&mut |field, value| {
+                    views.entry(row.node).or_default().insert(field, value);
+                }),
+                _ => {}
+            }
+        }
+        let field = |(name, value): (&str, Option<&str>)| match parse_log(value?) {
+            Some((last, commit)) => Some(format!(", {name} ends at {last}, committed {commit}")),
+            None => Some(format!(", {name} {}", value?.parse::<u64>().ok()?)),
+        };
+        let node = |(node, view): (Option<u32>, BTreeMap<_, _>)| {
+            let status = self.standings.iter().rfind(|it| Some(it.node) == node)?;
+            let fields: String = view.into_iter().filter_map(field).collect();
+            (status.health == Health::Up && !status.rank.is_empty())
+                .then(|| format!("{} {}{fields}", self.node_name(node), status.rank))
+        };
+        views.into_iter().filter_map(node).collect()
+    }
+}
 
 impl<'a> ChainBuilder<'a, '_> {
     /// Adds the last successful reply, the first call after it, the oldest pending call, and the
