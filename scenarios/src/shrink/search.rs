@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::Plan;
-use rehearsal_sim::record::{Record, Violation};
+use rehearsal_sim::record::{Health, Record, Violation};
 use serde_json::json;
 
 use super::candidate::Candidate;
@@ -207,8 +207,12 @@ impl<'a> ShrinkSearch<'a> {
         if self.reproduced(&record).is_none() {
             return false;
         }
-        // A run that stalls without a quorum is a different failure from a liveness bug.
-        let is_stuck = |record: &Record| record.head.legally_stuck.is_some();
+        // A run that stalls without a quorum is a different failure from a liveness bug. Not every
+        // protocol reports a missing quorum.
+        let is_stall = self.goal.property == "progress";
+        let is_stuck = |record: &Record| {
+            record.head.legally_stuck.is_some() || (is_stall && ends_without_majority(record))
+        };
         if is_stuck(&record) && !is_stuck(&self.best.record) {
             return false;
         }
@@ -278,4 +282,14 @@ impl<'a> ShrinkSearch<'a> {
 fn warnings(loaded: &Loaded) -> usize {
     let findings = loaded.remarks.findings().iter();
     findings.filter(|finding| finding.severity() == Severity::Warning).count()
+}
+
+/// Whether half of the first role's nodes are not running at the end of a run.
+fn ends_without_majority(record: &Record) -> bool {
+    let servers = record.nodes.iter().take_while(|node| node.role == record.nodes[0].role).count();
+    let is_down = |node: &u32| {
+        let last = record.standings.iter().rfind(|change| change.node == *node);
+        last.is_some_and(|change| change.health != Health::Up)
+    };
+    2 * (0..).take(servers).filter(is_down).count() >= servers
 }
