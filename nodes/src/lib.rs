@@ -9,6 +9,7 @@ mod entry;
 mod failure;
 mod interpreter;
 mod lag;
+mod log_report;
 mod logs;
 mod message;
 mod nemesis;

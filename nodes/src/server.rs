@@ -1,16 +1,16 @@
 //! A server: passes the engine's inputs to a program, and turns its output into effects.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::fmt;
 use std::rc::Rc;
 
-use rehearsal_sim::log_facts::{Fact, LogEntry};
+use rehearsal_sim::log_facts::Fact;
 use rehearsal_sim::protocol::{Input, NodeId, NodeStatus, Protocol, RecoveredRecord};
 use rehearsal_sim::time::{LocalTime, Span};
 use serde_json::{Value, json};
 
 use crate::config::Workload;
 use crate::failure::{Failure, excerpt};
+use crate::log_report;
 use crate::message::{Envelope, Kind, Message};
 use crate::process::{Driver, Step};
 use crate::protocol::{Event, Fx, Node, Timer, fail};
@@ -169,9 +169,11 @@ impl Server {
         self.ignored = None;
         match (message.dest.as_str(), self.session.route(&message.dest)) {
             (SETUP_CLIENT, _) => self.continue_setup(&message, fx),
-            (LOCAL_SERVICE, _) => self.serve_locally(&message, fx).ok_or_else(|| {
+            (LOCAL_SERVICE, _) => self.serve_locally(&message, fx).map_err(|why| {
                 let body = excerpt(&message.body);
-                Failure::Invalid(format!("sent an invalid request to `{LOCAL_SERVICE}`: {body}"))
+                Failure::Invalid(format!(
+                    "sent an invalid request to `{LOCAL_SERVICE}`: {body} ({why})"
+                ))
             }),
             (_, Some((to, kind))) => {
                 self.session.note_type(&message);
@@ -226,34 +228,38 @@ impl Server {
         emit(fx, Event::Log(fact));
     }
 
-    /// Handles a request to the node's own storage and status service. Returns `None` if it is
-    /// invalid.
-    fn serve_locally(&mut self, request: &Envelope, fx: &mut Fx<'_>) -> Option<()> {
+    /// Handles a request to the node's own storage and status service, or returns why it is invalid.
+    fn serve_locally(&mut self, request: &Envelope, fx: &mut Fx<'_>) -> Result<(), String> {
         let body = request.json();
-        let kind = body["type"].as_str()?;
+        let kind = body["type"].as_str().ok_or("`type` must be a string")?;
+        let is_async = body.get("async").map_or(Some(false), Value::as_bool);
+        let is_async = is_async.ok_or("`async` must be true or false")?;
         let mut reply = json!({ "type": format!("{kind}_ok") });
         match kind {
             "load" => reply["values"] = self.records.clone().into(),
             "append" => {
-                self.records.push(body.get("value")?.clone());
+                self.records.push(body.get("value").ok_or("`value` is missing")?.clone());
                 fx.append(body["value"].clone());
             }
             "rewrite" => {
-                self.records.clone_from(body["values"].as_array()?);
+                self.records
+                    .clone_from(body["values"].as_array().ok_or("`values` must be an array")?);
                 fx.rewrite(self.records.clone());
             }
             "status" => {
-                let rank = Node::RANKS.iter().find(|role| body["role"] == **role)?;
-                let status = NodeStatus { rank, epoch: body["term"].as_u64()? };
+                let rank = Node::RANKS.iter().find(|role| body["role"] == **role);
+                let rank = rank.ok_or("`role` must be `leader`, `candidate` or `follower`")?;
+                let epoch = body["term"].as_u64().ok_or("`term` must be a whole number")?;
+                let status = NodeStatus { rank, epoch };
                 let is_new = std::mem::replace(&mut self.status, status) != status;
                 let has_terms = status.epoch > 0 && self.session.config.one_leader_per_term;
                 if is_new && has_terms && *rank == "leader" {
                     self.report(Fact::Elected(status.epoch), fx);
                 }
             }
-            _ => self.report(fact(&body, self.status)?, fx),
+            _ => self.report(log_report::read(&body, self.status)?, fx),
         }
-        if body["async"] == true && matches!(kind, "append" | "rewrite") {
+        if is_async && matches!(kind, "append" | "rewrite") {
             let number = self.syncs.last_key_value().map_or(0, |(last, _)| last + 1);
             self.syncs.insert(number, request.reply(reply));
             self.waits_for_disk = true;
@@ -261,38 +267,7 @@ impl Server {
         } else if kind == "load" || !body["msg_id"].is_null() {
             self.inbox.push_back(request.reply(reply));
         }
-        Some(())
-    }
-}
-
-/// Reads a report about the program's replicated log. Returns `None` if it is invalid.
-fn fact(body: &Value, status: NodeStatus) -> Option<Fact> {
-    let optional =
-        |value: &Value| if value.is_null() { Some(None) } else { value.as_u64().map(Some) };
-    let index = body["index"].as_u64()?;
-    Some(match body["type"].as_str()? {
-        "committed" => Fact::Committed(index),
-        "restored" => Fact::Restored(index),
-        "applied" => {
-            let command = body.get("command").filter(|command| !command.is_null());
-            let command = command.map(|command| Json(command.to_string()));
-            Fact::Applied(index, LogEntry::new(optional(&body["term"])?, command))
-        }
-        "log" if status.rank == "leader" => {
-            let terms = body["terms"].as_array()?.iter().map(optional).collect::<Option<_>>()?;
-            Fact::LeaderLog { term: status.epoch, first: index, terms }
-        }
-        _ => return None,
-    })
-}
-
-/// A program's command, with its keys in a fixed order.
-#[derive(Hash)]
-struct Json(String);
-
-impl fmt::Debug for Json {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&excerpt(&self.0))
+        Ok(())
     }
 }
 

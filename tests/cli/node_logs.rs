@@ -43,6 +43,22 @@ fn reported_facts_are_checked_and_absent_ones_named() {
 
 #[test]
 #[ignore = "full tier"]
+fn an_invalid_report_is_explained() {
+    for (report, reason) in [
+        (r#"{"type":"applied","index":1,"cmd":2}"#, "unknown field `cmd`"),
+        (r#"{"type":"applied","index":1}"#, "missing field `command`"),
+        (r#"{"type":"applied","index":0,"command":2}"#, "expected a nonzero"),
+        (r#"{"type":"log","index":1,"terms":[]}"#, "only a leader"),
+        (r#"{"type":"status","role":"Leader","term":1}"#, "`role` must be"),
+        (r#"{"type":"append","value":1,"async":"yes"}"#, "`async` must be"),
+    ] {
+        let violation = run(report, "--json").exits(1).json()["violations"][0].take();
+        assert!(violation["message"].as_str().unwrap().contains(reason), "{violation}");
+    }
+}
+
+#[test]
+#[ignore = "full tier"]
 fn faults_select_messages_by_their_type_without_changing_random_numbers() {
     let with = |fault: &str| run("", &format!("--json --set 'fault=[{{ {fault} }}]'"));
     let lose =
@@ -64,6 +80,18 @@ fn an_asynchronous_write_is_acknowledged_when_it_is_durable() {
     let median = run("async", flags).exits(0).json()["latency_ns"]["p50"].as_u64().unwrap();
     assert!(median < 20_000_000, "replies waited for the disk");
     assert_eq!(run("blocking", flags).exits(1).json()["violations"][0]["property"], "node_alive");
+}
+
+/// Without the restart the store would stall too, but by no fault of its own.
+#[test]
+#[ignore = "full tier"]
+fn shrinking_a_stall_keeps_a_majority_running() {
+    let dir = TestDir::new();
+    let line = "shrink store.toml --out small.toml --runs 24 --set duration=8s \
+                --set workload.rate=3/s --set maelstrom.timeout=200ms \
+                --set 'fault=[{at=\"1s\",crash=[\"n1\",\"n2\"],restart_after=\"10ms\"}]'";
+    CommandOutput::of(&command(&dir, "wedges", line).output().unwrap()).exits(1);
+    assert!(dir.read("small.toml").contains("restart_after"), "{}", dir.read("small.toml"));
 }
 
 #[test]

@@ -12,7 +12,7 @@ import time
 
 FLAW = os.environ.get("NODE_FLAW", "")
 values: dict[int, int] = {}
-started: dict[int, float] = {}
+started: dict[int, int] = {}
 me, index = "", 0
 
 
@@ -43,18 +43,26 @@ for line in sys.stdin:
             send("rehearsal", type="status", role="leader", term=1)
         if FLAW == "clocks":
             check_clocks()
+        if FLAW == "wedges" and time.time() > 1_000_000_000.5:
+            FLAW = "wedged"
+    elif FLAW == "wedged" and kind in ("read", "write", "forward"):
+        send(message["src"], type="error", code=11, in_reply_to=body.get("msg_id"))
     elif kind == "append_ok":
-        waited = time.monotonic() - started[body["in_reply_to"]]
-        assert waited >= 0.05, f"append_ok arrived after {waited} s"
+        waited = time.monotonic_ns() - started[body["in_reply_to"]]
+        assert waited >= 50_000_000, f"append_ok arrived after {waited} ns"
+    elif kind == "replicate" and FLAW.startswith("{"):
+        send("rehearsal", **json.loads(FLAW))
     elif kind == "replicate":
-        send("rehearsal", type="applied", index=body["index"], command=me if FLAW == "diverges" else body["command"])
+        if body["index"] == index + 1:
+            index += 1
+            send("rehearsal", type="applied", index=index, command=me if FLAW == "diverges" else body["command"])
     elif me != "n1":
         send("n1", type="forward", client=message["src"], request=body)
     else:
         client, request = (body["client"], body["request"]) if kind == "forward" else (message["src"], body)
         index += 1
         if FLAW in ("async", "blocking"):
-            started[index] = time.monotonic()
+            started[index] = time.monotonic_ns()
             send("rehearsal", type="append", value=index, msg_id=index, **{"async": FLAW == "async"})
         send("rehearsal", type="committed", index=index % 3 if FLAW == "uncommits" else index)
         send("rehearsal", type="applied", index=index, command=request)
