@@ -67,6 +67,7 @@ class Crate:
     options: str = ""
     others: str = ""
     adjustments: str = ""
+    last_search: tuple[int, list[str]] = (0, [])
 
     def __str__(self) -> str:
         return f"{self.package} {self.version}"
@@ -104,14 +105,22 @@ serde_json = "1"
         subprocess.run(["cargo", "build", "--quiet", "--target-dir", WORK / "target"], cwd=folder, check=True)
 
     def search(self, seed: int, seconds: int, accepted: list[str]) -> Failure | str:
-        result = output(WORK / "target/debug" / self.name, "search", seed, seconds, *accepted)
+        self.last_search = (seed, accepted)
+        return self.run(seed, seconds, accepted, {"REHEARSAL_SHRINK_RUNS": "0"})
+
+    def minimize(self, failure: Failure) -> Failure:
+        """Repeats the search that found the failure, with the default shrinking budget."""
+        seed, accepted = self.last_search
+        again = self.run(seed, 3600, accepted, {})
+        return again if isinstance(again, Failure) else sys.exit(f"{self} is not deterministic: {again}")
+
+    def run(self, seed: int, seconds: int, accepted: list[str], env: dict[str, str]) -> Failure | str:
+        command = (WORK / "target/debug" / self.name, "search", seed, seconds, *accepted)
+        result = output(*command, env={**os.environ, **env})
         if not result.get("property"):
             return str(result["text"])
         message = result["text"].split("  what:", 1)[1].splitlines()[0].strip()
         return Failure(f"{result['property']}: {message}", result["scenario"], result["text"])
-
-    def minimize(self, failure: Failure) -> Failure:
-        return failure
 
     def replay(self, file: Path) -> list[str]:
         return names(output(WORK / "target/debug" / self.name, "replay", file)["violations"])

@@ -137,9 +137,11 @@ def survey(name: str, release: Release, seed: int, seconds: int) -> None:
         if isinstance(found, str):
             print(f"{release} | {found}", flush=True)
             return
-        accepted.append(accepted_name(found))
-        save(f"{name}-{seed}-{len(accepted)}", found)
         print(f"{release} | {cpu_seconds() - start:.0f} s | {found.name}", flush=True)
+        paused = cpu_seconds()
+        save(f"{name}-{seed}-{len(accepted) + 1}", release.minimize(found))
+        start += cpu_seconds() - paused
+        accepted.append(accepted_name(found))
 
 
 def main() -> None:
