@@ -11,6 +11,8 @@
 //! | Run it and read the results | [`catalog::Entry`], [`record`] |
 
 #![deny(missing_docs)]
+// Clippy permits no narrower exception. The lint on the type `LocalKey` still rejects other uses.
+#![allow(clippy::disallowed_macros, reason = "`record::notation` has a thread-local")]
 
 pub mod assessment;
 pub mod authoring;

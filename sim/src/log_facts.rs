@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
-use std::hash::{DefaultHasher, Hash, Hasher};
+use std::hash::{Hash, Hasher};
 use std::marker::PhantomData;
 use std::sync::Arc;
 
@@ -70,7 +70,8 @@ impl LogEntry {
     where
         C: Debug + Hash + Send + Sync + 'static,
     {
-        let mut hasher = DefaultHasher::new();
+        #[allow(clippy::disallowed_types, reason = "hashes are only compared within one run")]
+        let mut hasher = std::hash::DefaultHasher::new();
         (term, &command).hash(&mut hasher);
         let command = command.map(|command| Arc::new(command) as _);
         LogEntry { term, hash: hasher.finish(), command }
@@ -238,7 +239,9 @@ impl Rule for LeaderCompleteness {
                     let found = match usize::try_from(index - first).ok().and_then(|i| terms.get(i))
                     {
                         None => "its log ends before it".to_owned(),
-                        Some(Some(own)) if *own != expected => format!("its own has term {own}"),
+                        Some(Some(own)) if *own != expected => {
+                            format!("its own entry has term {own}")
+                        }
                         Some(_) => continue,
                     };
                     let other = cluster.name(applied.node);
@@ -302,18 +305,26 @@ impl Rule for InOrder {
         if entry.command.is_some() {
             self.commands.entry(index).or_insert(source);
         }
-        let Some((last, earlier)) = previous else { return Outcome::Holds };
-        if index <= last {
-            return Outcome::Violated(format!("applied entry {index} after entry {last}"), earlier);
-        }
-        self.commands.range(last + 1..index).next().map_or(Outcome::Holds, |(skipped, applied)| {
-            let other = cluster.name(applied.node);
-            let text = format!(
-                "applied entry {index} after entry {last} without a snapshot, and so skipped entry \
+        let (last, after) = match previous {
+            None => (0, "first since it started".to_owned()),
+            Some((last, earlier)) if index <= last => {
+                let text = format!("applied entry {index}, but was already at entry {last}");
+                return Outcome::Violated(text, earlier);
+            }
+            Some((last, _)) if index - 1 == last => return Outcome::Holds,
+            Some((last, _)) => (last, format!("after entry {last}")),
+        };
+        self.commands.range(last + 1..index.max(1)).next().map_or(
+            Outcome::Holds,
+            |(skipped, applied)| {
+                let other = cluster.name(applied.node);
+                let text = format!(
+                    "applied entry {index} {after} without a snapshot, and so skipped entry \
                  {skipped}, which {other} applied"
-            );
-            Outcome::Violated(text, *applied)
-        })
+                );
+                Outcome::Violated(text, *applied)
+            },
+        )
     }
 
     fn crashed(&mut self, node: NodeId) {
@@ -391,8 +402,9 @@ mod tests {
             (vec![(2, log(3, 2, &[2, 3]))], "leader_completeness: n2 became leader in term 3"),
             (vec![(2, applied(1, 1, "c"))], "state_machine_safety: n2 applied `\"c\"` of term 1"),
             (vec![(2, applied(1, 2, "a"))], "at index 1, where n1 applied `\"a\"` of term 1"),
-            (vec![(1, applied(2, 1, "b"))], "applied_in_order: n1 applied entry 2 after entry 2"),
+            (vec![(1, applied(2, 1, "b"))], "applied_in_order: n1 applied entry 2, but was"),
             (vec![(2, Restored(1)), (2, applied(3, 1, "c"))], "skipped entry 2, which n1 applied"),
+            (vec![(2, applied(2, 1, "b"))], "entry 2 first since it started without a snapshot"),
             (vec![(1, Committed(2)), (1, Committed(1))], "lowered its commit index from 2 to 1"),
         ] {
             let reports = first().into_iter().chain(last).map(|(node, fact)| (node, Some(fact)));

@@ -140,7 +140,7 @@ fn an_unrelated_failure_does_not_count_as_a_detection() {
     let row = &dir.run_line(&guided).exits(3).json()["rows"][0];
     assert!(row["guided"].is_null() && row["swarm"].is_null(), "{row}");
 
-    for (command, code) in [("explore --runs 3", 3), ("sweep --seeds 0..3 --no-shrink", 1)] {
+    for (command, code) in [("explore --runs 6", 3), ("sweep --seeds 0..3 --no-shrink", 1)] {
         let line = format!("{command} lossy.toml --bug vote-not-persisted");
         let out = dir.run_line(&line).exits(code).out;
         assert!(out.contains("also fails without the bug"), "{out}");

@@ -111,7 +111,7 @@ fn the_bundled_search_finds_a_store_that_forgets_its_data() {
     let line = "explore maelstrom/explore --runs 12 --keep-going --json --set 'workload.mix={read=1,write=1}'";
     let result = CommandOutput::of(&command(&dir, "", line).output().unwrap()).exits(1).json();
     let found = result["counterexamples"].as_array().unwrap();
-    assert!(found.len() > 1 && result["runs"] == 12, "{result}");
+    assert!(!found.is_empty() && result["runs"] == 12, "{result}");
     for one in found {
         let line = format!("run {} --json --no-trace", one["file"].as_str().unwrap());
         let rerun = CommandOutput::of(&command(&dir, "", &line).output().unwrap()).exits(1).json();

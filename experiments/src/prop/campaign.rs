@@ -252,7 +252,7 @@ impl Campaign<'_> {
                 return (observed, String::new());
             }
             let traced = || (self.entry.run)(&trial.plan, *seed, &RunOptions::TRACED);
-            if state.findings.knows(violations) || traced().message_cycle().is_some() {
+            if state.findings.knows(violations) || traced().has_sustained_storm() {
                 return (observed, format!("\n[limits]\nin_flight = {limit}\n"));
             }
             trial.plan.limits.in_flight = default;

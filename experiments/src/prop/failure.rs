@@ -35,16 +35,34 @@ pub struct TestFailure {
     pub seed: Option<u64>,
     /// The regression file.
     pub file: Option<PathBuf>,
-    /// The further distinct failures of a test that [keeps going](crate::authoring::Scenarios::keep_going).
-    /// The description includes theirs.
-    pub others: Box<[TestFailure]>,
-    pub(super) message: Box<str>,
+    /// Boxed, so that a `Result` with this error stays small.
+    pub(super) details: Box<Details>,
+}
+
+#[derive(Clone)]
+pub(super) struct Details {
+    pub(super) message: String,
+    others: Vec<TestFailure>,
 }
 
 impl TestFailure {
+    /// The further distinct failures of a test that [keeps going](crate::authoring::Scenarios::keep_going).
+    /// The description includes theirs.
+    pub fn others(&self) -> &[TestFailure] {
+        &self.details.others
+    }
+
     fn new(kind: FailureKind, message: String) -> TestFailure {
         let (property, case, scenario, seed, file, others) = Default::default();
-        TestFailure { kind, property, case, scenario, seed, file, others, message: message.into() }
+        TestFailure {
+            kind,
+            property,
+            case,
+            scenario,
+            seed,
+            file,
+            details: Box::new(Details { message, others }),
+        }
     }
 
     /// Combines the failures of a test that keeps going, under a summary. `None` if there are none.
@@ -52,7 +70,7 @@ impl TestFailure {
         let numbered = (1..).zip(&all).map(|(nth, one)| format!("\n\n== failure {nth}: {one}"));
         let message = format!("{}\n\n{summary}", String::from_iter(numbered).trim_start());
         let first = (!all.is_empty()).then(|| all.remove(0))?;
-        Some(TestFailure { others: all.into(), message: message.into(), ..first })
+        Some(TestFailure { details: Box::new(Details { message, others: all }), ..first })
     }
 
     pub(super) fn violated(
@@ -89,21 +107,21 @@ impl TestFailure {
     #[track_caller]
     pub(super) fn into_message(self, has_bug: bool) -> String {
         match self.kind {
-            FailureKind::Violated => self.message.into(),
-            _ => inconclusive_error(self.message.into(), has_bug),
+            FailureKind::Violated => self.details.message,
+            _ => inconclusive_error(self.details.message, has_bug),
         }
     }
 }
 
 impl fmt::Display for TestFailure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.message)
+        f.write_str(&self.details.message)
     }
 }
 
 impl fmt::Debug for TestFailure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.message)
+        f.write_str(&self.details.message)
     }
 }
 

@@ -37,7 +37,7 @@ pub(super) fn replay(
     folder: &Path,
     config: &GeneratorConfig,
     catalog: &[Entry],
-    report: &mut dyn FnMut(&[Violation], TestFailure) -> Result<(), TestFailure>,
+    mut report: impl FnMut(&[Violation], TestFailure) -> Result<(), TestFailure>,
 ) -> Result<(), TestFailure> {
     let mut misses = InconclusiveRuns::default();
     for path in files(folder) {

@@ -225,8 +225,8 @@ impl<'a> State<'a> {
             (&self.search.regressions, &failure.property, &failure.scenario)
         {
             let path = regressions::path(folder, &self.config.protocol, property, &self.failures);
-            failure.message =
-                regressions::keep(&path, property, text, &failure.message, self.catalog).into();
+            failure.details.message =
+                regressions::keep(&path, property, text, &failure.details.message, self.catalog);
             failure.file = Some(path).filter(|path| path.exists());
         }
         failure

@@ -103,7 +103,7 @@ pub trait Library: Sized + 'static {
         missing(Feature::Snapshots, "compact")
     }
 
-    /// The voters in the leader's latest configuration. Initially, all servers are voters.
+    /// The voters in this server's latest configuration. Initially, all servers are voters.
     fn voters(&self) -> Vec<NodeId> {
         missing(Feature::Membership, "voters")
     }

@@ -43,6 +43,7 @@ struct Reported {
     last_entry: Option<(u64, Option<u64>)>,
     /// The latest term that the log has contained.
     latest_term: Option<u64>,
+    voters: Option<usize>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -91,7 +92,7 @@ impl<L: Library> Protocol for ReplicatedLog<L> {
         Probe { name: "reads_without_log", sentence: "A read was served without a log entry." },
         Probe { name: "snapshots_taken", sentence: "A server took a snapshot." },
         Probe { name: "snapshots_installed", sentence: "A server received a snapshot." },
-        Probe { name: "voter_changes", sentence: "A leader was asked to add or remove a voter." },
+        Probe { name: "voter_changes", sentence: "A server's voters changed." },
         Probe { name: "leadership_transfers", sentence: "A leader was asked to hand over." },
     ];
     type Bug = Bug;
@@ -169,6 +170,12 @@ impl<L: Library> Protocol for ReplicatedLog<L> {
         let applied = self.memory.state.index;
         view.field("term", self.standing().epoch);
         view.field("applied", applied);
+        if L::FEATURES.contains(&Feature::Membership) {
+            let mut voters = library.voters();
+            voters.sort();
+            let names = Vec::from_iter(voters.iter().map(|voter| format!("n{}", voter.0 + 1)));
+            view.field("voters", names.join(" "));
+        }
         let Some(last) = library.last_index() else { return };
         let first = self.memory.snapshot_index + 1;
         let shown = (first..=last).rev().zip(0..SHOWN_ENTRIES).map(|(index, _)| index);
@@ -250,6 +257,11 @@ fn tick<L: Library>(library: &mut L, reported: &mut Reported, io: &mut Io<'_, '_
         }
     }
     let ([_, change_every, transfer_every], now) = (io.fx.config().intervals(), io.ticks());
+    if change_every > 0 {
+        let voters = library.voters().len();
+        let has_changed = reported.voters.replace(voters).is_some_and(|before| before != voters);
+        io.fx.count("voter_changes", has_changed.into());
+    }
     let is_due = |every: u64| every > 0 && now.is_multiple_of(every) && leader == Some(io.me());
     let is_late = io.fx.now().0 >= io.fx.config().changes_until().0;
     let transfers = !is_late && is_due(transfer_every);
@@ -271,7 +283,6 @@ fn change_voters<L: Library>(library: &mut L, may_remove: bool, io: &mut Io<'_, 
     }
     let drawn = io.draw(3, io.ticks(), choices.len().max(1) as u64);
     if let Some((server, _)) = choices.into_iter().zip(0..).find(|(_, nth)| *nth == drawn) {
-        io.fx.count("voter_changes", 1);
         library.change_voters(server, !voters.contains(&server), io);
     }
 }

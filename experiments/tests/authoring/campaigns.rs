@@ -77,13 +77,13 @@ fn a_test_that_keeps_going_reports_each_failure_once_and_replays_them() {
     let folder = tempfile::tempdir().unwrap();
     let test = || test::<TWO_PANICS>().regressions(Some(folder.path().into())).keep_going();
     let failure = test().run().unwrap_err();
-    let [other] = &*failure.others else { panic!("{failure}") };
+    let [other] = failure.others() else { panic!("{failure}") };
     let both = what(&failure) + &what(other);
     assert!(both.contains("is a duplicate") && both.contains("is out of order"), "{both}");
     assert!(failure.to_string().contains("had 2 distinct failures"), "{failure}");
     assert!(failure.file.is_some() && other.file.is_some() && failure.file != other.file);
     let again = test().run().unwrap_err();
-    assert_eq!((again.case, again.others.len(), again.others[0].case), (None, 1, None));
+    assert_eq!((again.case, again.others().len(), again.others()[0].case), (None, 1, None));
 }
 
 #[test]

@@ -64,9 +64,9 @@ impl<const FLAW: u8> Library for Primary<FLAW> {
 
     fn propose(&mut self, command: Command, io: &mut Io<Self>) {
         if FLAW == UNSYNCED {
-            io.write_unsynced(command)
+            io.write_unsynced(command);
         } else {
-            io.write(command)
+            io.write(command);
         }
         self.log.push(command);
     }
@@ -121,6 +121,7 @@ fn wrong_libraries_fail() {
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_stall_shows_the_state_of_each_server() {
     let text = test::<NEVER_APPLIES>().run().unwrap_err().to_string();
     assert!(

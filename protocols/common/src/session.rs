@@ -40,7 +40,7 @@ impl Session {
 /// Appears in traces as `client1.0.2`, meaning slot 2 of `client1` in incarnation 0.
 impl fmt::Debug for Session {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "NodeId({}).{}.{}", self.client.0, self.incarnation, self.slot)
+        write!(f, "{:?}.{}.{}", self.client, self.incarnation, self.slot)
     }
 }
 

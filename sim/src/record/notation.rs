@@ -12,6 +12,7 @@ const ID: &str = "NodeId(";
 const OWN_ID: &str = "NodeId\u{1}";
 
 thread_local! {
+    #[allow(clippy::disallowed_types, reason = "`Debug` has no context, and this is set during one call")]
     static MARKS_IDS: Cell<bool> = const { Cell::new(false) };
 }
 

@@ -22,7 +22,9 @@ pub(crate) fn random_schedule(setup: &Setup, is_beyond_budget: bool, rng: &mut R
         _ => heal,
     };
     let mut generator = Generator { space: &setup.space, rng, schedule: &mut schedule };
-    if generator.rng.percent(LATE_COPIES_PERCENT) && generator.late_copies().is_some() {
+    // That pattern has three faults.
+    let is_late = setup.space.max_faults >= 3 && generator.rng.percent(LATE_COPIES_PERCENT);
+    if is_late && generator.late_copies().is_some() {
         for _ in 0..generator.rng.below(3) {
             generator.pattern(0, end);
         }

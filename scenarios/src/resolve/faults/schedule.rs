@@ -158,13 +158,11 @@ fn occurrence(
             let rank = entry.ranks[index(&on.rank, entry.ranks, "rank")?].to_owned();
             Occurrence::Rank { rank, on: on_nodes }
         }
-        _ => {
-            if on.sync == Some(false) {
-                ctx.report(diagnose::sync_not_true(ctx.site(&path.key("sync"))));
-                return None;
-            }
-            Occurrence::SyncBegins { on: on_nodes }
+        _ if on.sync == Some(false) => {
+            ctx.report(diagnose::sync_not_true(ctx.site(&path.key("sync"))));
+            return None;
         }
+        _ => Occurrence::SyncBegins { on: on_nodes },
     })
 }
 

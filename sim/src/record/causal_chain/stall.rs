@@ -10,7 +10,7 @@ use crate::view::parse_log;
 
 impl Record {
     /// Describes each running node that has a role at the end of a completely traced run, with the
-    /// numbers and the log in its view. Not a stable API.
+    /// numbers, the log and the voters in its view. Not a stable API.
     #[doc(hidden)]
     pub fn final_states(&self) -> Vec<String> {
         let mut views = BTreeMap::<_, BTreeMap<_, _>>::new();
@@ -25,6 +25,7 @@ impl Record {
         }
         let field = |(name, value): (&str, Option<&str>)| match parse_log(value?) {
             Some((last, commit)) => Some(format!(", {name} ends at {last}, committed {commit}")),
+            None if name == "voters" => Some(format!(", voters {}", value?)),
             None => Some(format!(", {name} {}", value?.parse::<u64>().ok()?)),
         };
         let node = |(node, view): (Option<u32>, BTreeMap<_, _>)| {

@@ -16,7 +16,7 @@ impl Record {
     #[doc(hidden)]
     pub fn message_cycle(&self) -> Option<String> {
         let path = self.storm_path()?;
-        let hops: Vec<_> = path.iter().filter(|row| row.kind == RowKind::Deliver).collect();
+        let hops = deliveries(&path);
         let hop = |row: &Row<'_>| {
             let [from, to] = [row.peer, row.node].map(|node| self.node_name(node));
             format!("{} from {from} to {to}", row.message().0)
@@ -34,21 +34,32 @@ impl Record {
         ))
     }
 
-    /// The causes of a typical recent send, newest first, if they are many messages.
+    /// Whether messages sustained each other for many rounds at the end of a traced run. Not a stable API.
+    #[doc(hidden)]
+    pub fn has_sustained_storm(&self) -> bool {
+        self.storm_path().is_some_and(|path| deliveries(&path).len() >= MIN_DEPTH)
+    }
+
+    /// The causes of a typical recent send, newest first, if they are many messages or repeat one.
     fn storm_path(&self) -> Option<Vec<Row<'_>>> {
         let sends: Vec<_> = self.trace.rows().filter(|row| row.kind == RowKind::Send).collect();
-        let depth =
-            |path: &Vec<Row<'_>>| path.iter().filter(|it| it.kind == RowKind::Deliver).count();
         let mut paths: Vec<Vec<_>> = Vec::new();
         for send in sends.iter().rev().take(1_000).step_by(STRIDE) {
             let causes = std::iter::successors(Some(*send), |row| self.trace.row(row.cause?));
             let is_origin = |row: &Row<'_>| matches!(row.kind, RowKind::Timer | RowKind::Call);
             paths.push(causes.take_while(|row| !is_origin(row)).collect());
         }
-        paths.compact_sort_by_key(depth);
+        paths.compact_sort_by_key(|path| deliveries(path).len());
         let typical = paths.len() * 2 / 3;
-        paths.into_iter().nth(typical).filter(|path| depth(path) >= MIN_DEPTH)
+        paths.into_iter().nth(typical).filter(|path| {
+            let hops = deliveries(path);
+            hops.len() >= MIN_DEPTH || first_cycle(&hops).len() < hops.len()
+        })
     }
+}
+
+fn deliveries<'p, 'a>(path: &'p [Row<'a>]) -> Vec<&'p Row<'a>> {
+    path.iter().filter(|row| row.kind == RowKind::Deliver).collect()
 }
 
 /// The deliveries between the first two that have the same type and link, or all if none repeats.

@@ -229,8 +229,10 @@ pub fn is_outdated_output(recorded: &[&str], actual: &[&str], names: &[String]) 
         words.filter(|word| !word.is_empty()).map(str::to_owned).collect::<Vec<_>>()
     };
     // Version 0.1.0 printed a message's fields without its type: `sent: { term: 1 }`.
-    recorded.iter().any(|line| update(line) != *line || line.contains(": { "))
-        && words(recorded) == words(actual)
+    let is_old = recorded.iter().any(|line| update(line) != *line || line.contains(": { "));
+    // Until version 0.1.2, any text `NodeId(N)` in a message was replaced with a node's name.
+    let has_other_ids = actual.iter().any(|line| with_names(line, names) != *line);
+    (is_old || has_other_ids) && words(recorded) == words(actual)
 }
 
 #[cfg(test)]
@@ -283,6 +285,8 @@ mod tests {
         let matches = |old, new| is_outdated_output(&[old], &[new], &names);
         assert!(matches("n1 timer Election rings", "n1 timer Election fires"));
         assert!(matches("n1 timers: Ping(NodeId(0))", "n1 timers: Ping(n1)"));
+        assert!(matches("n1->n2 Put#1 sent: by=n1", "n1->n2 Put#1 sent: by=NodeId(0)"));
+        assert!(!matches("n1->n2 Put#1 sent: by=n1", "n1->n2 Put#1 sent: by=NodeId(1)"));
         assert!(matches("n1->n2 Put#1 sent: { a: Some(1), b: 2 }", "n1->n2 Put#1 sent: a=1 b=2"));
         assert!(!matches("n1->n2 Put#1 sent: { a: Some(1), b: 2 }", "n1->n2 Put#1 sent: a=1 b=3"));
         assert!(!matches("n1 timer Election rings", "n1 timer Heartbeat fires"));

@@ -84,9 +84,9 @@ impl Library for RaftRsBlocking {
                 ((ready.take_entries(), ready.hs().cloned()), ready.must_sync());
             store(&record, &self.1);
             if must_sync {
-                io.write(record)
+                io.write(record);
             } else {
-                io.write_unsynced(record)
+                io.write_unsynced(record);
             }
             let (messages, committed) = self.advance(ready);
             for message in messages {

@@ -61,7 +61,7 @@ impl Cluster {
                 '<' => drop(self.deliver(2, 1)),
                 't' => self.nodes[0].tick(),
                 'p' => {
-                    self.nodes[0].append(Proposal(Command::from_bytes(&[0; 64]).unwrap())).unwrap()
+                    self.nodes[0].append(Proposal(Command::from_bytes(&[0; 64]).unwrap())).unwrap();
                 }
                 'r' => self.nodes[1] = start(2, self.store.clone()),
                 'x' => self.links.clear(),
