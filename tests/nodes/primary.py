@@ -25,7 +25,7 @@ def check_clocks() -> None:
         named = [time.clock_gettime(clock) for clock in (time.CLOCK_MONOTONIC, time.CLOCK_REALTIME)]
         others = [time.clock_gettime_ns(time.CLOCK_MONOTONIC) / 1e9, time.thread_time(), os.times().elapsed]
         usage = resource.getrusage(resource.RUSAGE_SELF).ru_utime
-        return [*named, *others, usage, datetime.datetime.now(datetime.timezone.utc).timestamp()]
+        return [*named, *others, usage, datetime.datetime.now().astimezone().timestamp()]
 
     before = read()
     time.sleep(2)

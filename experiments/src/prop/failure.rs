@@ -39,7 +39,7 @@ pub struct TestFailure {
     pub(super) details: Box<Details>,
 }
 
-#[derive(Clone)]
+#[derive(Clone, PartialEq, Eq)]
 pub(super) struct Details {
     pub(super) message: String,
     others: Vec<TestFailure>,

@@ -163,7 +163,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let replayed = |bytes: &[u8]| {
             std::fs::write(folder.path().join("a.toml"), bytes).unwrap();
-            replay(folder.path(), &FirstRoleScenarios::of("ping").config, &[], &mut |_, it| Err(it))
+            replay(folder.path(), &FirstRoleScenarios::of("ping").config, &[], |_, it| Err(it))
                 .map_err(|it| it.to_string())
         };
         assert_eq!(replayed(b"protocol = \"raft\""), Ok(()));
