@@ -172,9 +172,12 @@
     };
     hrtime.bigint = () => BigInt(monotonic());
     const cpuUsage = ({ user } = { user: 0 }) => ({ user: Math.floor(monotonic() / 1e3) - user, system: 0 });
-    const usage = Object.fromEntries(Object.keys(process.resourceUsage()).map((name) => [name, 0]));
-    const resourceUsage = () => ({ ...usage, userCPUTime: cpuUsage().user });
-    Object.assign(process, { hrtime, cpuUsage, resourceUsage });
+    Object.assign(process, { hrtime, cpuUsage });
+    // The playground's imitation of Node.js lacks this function.
+    if ("resourceUsage" in process) {
+      const usage = Object.fromEntries(Object.keys(process.resourceUsage()).map((name) => [name, 0]));
+      Object.assign(process, { resourceUsage: () => ({ ...usage, userCPUTime: cpuUsage().user }) });
+    }
     Object.assign(require("os"), { uptime: process.uptime });
     const { mark } = performance;
     /** @param {string} name @param {object} [options] */

@@ -219,7 +219,7 @@ def patch_input() -> None:
 
 
 def patch_resource_usage() -> None:
-    if sys.platform != "win32":
+    if sys.platform != "win32" and sys.platform != "emscripten":
         import resource
 
         patch(resource, getrusage=lambda _: resource.struct_rusage((time.monotonic(), 0.0, *[0] * 14)))
