@@ -3,6 +3,8 @@
 
 pub mod adt_operation;
 pub mod digest;
+#[doc(hidden)]
+pub mod hash;
 pub mod history;
 pub mod kv;
 pub mod model;

@@ -38,7 +38,6 @@ mod checks;
 mod checksum;
 mod clock;
 mod component_series;
-mod dense_map;
 mod determinism_check;
 mod direct;
 mod disk;

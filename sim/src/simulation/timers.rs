@@ -5,9 +5,9 @@ use std::hash::Hash;
 
 use rehearsal_core::sort::CompactSort;
 
-use super::dense_map::DenseMap;
 use super::queue::Handle;
 use crate::time::LocalTime;
+use rehearsal_core::hash::Map;
 
 /// An armed timer: its event in the queue, and its deadline on the node's monotonic clock.
 #[derive(Clone, Copy, Debug)]
@@ -36,7 +36,7 @@ pub(crate) struct Timers<T> {
 enum Others<T> {
     /// An unordered list.
     Few(Vec<(T, Armed)>),
-    Many(Box<DenseMap<T, Armed>>),
+    Many(Box<Map<T, Armed>>),
 }
 
 impl<T> Default for Timers<T> {
@@ -91,7 +91,9 @@ impl<T: Clone + Ord + Hash> Timers<T> {
         let mut all = self.inline.as_slice().to_vec();
         match &self.others {
             Others::Few(list) => all.extend_from_slice(list),
-            Others::Many(map) => map.iter().for_each(|timer| all.push(timer.clone())),
+            Others::Many(map) => {
+                all.extend(map.iter().map(|(timer, armed)| (timer.clone(), *armed)))
+            }
         }
         all.compact_sort_by(compare);
         all.iter().map(|(timer, _)| timer.clone()).collect()
@@ -118,7 +120,7 @@ impl<T: Clone + Ord + Hash> Others<T> {
                 list.push((timer.clone(), armed));
                 return None;
             }
-            let mut map = DenseMap::default();
+            let mut map = Map::default();
             for (timer, armed) in list.drain(..) {
                 map.insert(timer, armed);
             }
@@ -135,7 +137,7 @@ impl<T: Clone + Ord + Hash> Others<T> {
                 let index = list.iter().position(|(name, _)| *name == *timer)?;
                 Some(list.swap_remove(index).1)
             }
-            Others::Many(map) => map.remove(timer),
+            Others::Many(map) => map.swap_remove(timer),
         }
     }
 

@@ -5,7 +5,6 @@ use std::collections::VecDeque;
 
 use rehearsal_core::sorted::SortedMap;
 
-use super::dense_map::DenseMap;
 use super::host::State;
 use super::step_recorder::Recorder;
 use super::{Simulation, StepCause};
@@ -13,6 +12,7 @@ use crate::effects::{BufferedEffect, Effect, SeriesUpdate};
 use crate::protocol::{Kinds as _, NodeId};
 use crate::record::{Countdown, Detail, RowKind};
 use crate::view::{PackedFields, View};
+use rehearsal_core::hash::Map;
 
 /// The largest cluster whose timers the replay draws.
 const MAX_COUNTDOWN_NODES: usize = 24;
@@ -20,7 +20,7 @@ const MAX_COUNTDOWN_NODES: usize = 24;
 /// The typed state of a traced run. Each `u64` is the ID of a trace row.
 pub(super) struct TraceState<P: State> {
     /// For each node and timer, the step that last armed it.
-    armed: Vec<DenseMap<P::Timer, Option<u64>>>,
+    armed: Vec<Map<P::Timer, Option<u64>>>,
     /// For each node, the rows of the inputs in its inbox.
     inboxes: SortedMap<NodeId, VecDeque<Option<u64>>>,
     /// Each node's view after its latest step.
@@ -34,7 +34,7 @@ pub(super) struct TraceState<P: State> {
 impl<P: State> TraceState<P> {
     pub(super) fn new(nodes: usize) -> TraceState<P> {
         TraceState {
-            armed: (0..nodes).map(|_| DenseMap::default()).collect(),
+            armed: (0..nodes).map(|_| Map::default()).collect(),
             inboxes: SortedMap::new(),
             shown: vec![PackedFields::default(); nodes],
             view: View::for_trace(),
@@ -74,7 +74,7 @@ impl<P: State> Simulation<'_, P> {
                     traced.armed[id.index()].insert(timer.clone(), row);
                 }
                 BufferedEffect { effect: Effect::Disarm(timer), .. } => {
-                    traced.armed[id.index()].remove(timer);
+                    traced.armed[id.index()].swap_remove(timer);
                 }
                 _ => {}
             }
@@ -159,7 +159,7 @@ impl<P: State> Simulation<'_, P> {
     #[inline(never)]
     pub(super) fn trace_timer(&mut self, id: NodeId, timer: &P::Timer) {
         let traced = self.traced.as_mut().expect("the run is traced");
-        let cause = traced.armed[id.index()].remove(timer).flatten();
+        let cause = traced.armed[id.index()].swap_remove(timer).flatten();
         self.env.causes(|causes| causes.set_next_cause(cause));
         self.env.trace_value(RowKind::Timer, id, Detail::Timer, &timer);
     }

@@ -5,10 +5,10 @@ use std::hash::{Hash, Hasher};
 
 use rehearsal_core::service::Outcome;
 
-use super::intern::{Interner, Memo};
 use super::table::{Class, INITIAL, StateTable};
 use super::versions::Versions;
 use crate::linearizable::erased::{Call, Model, State, Value};
+use rehearsal_core::hash::{Interner, Map};
 
 /// The ID shared by all states that no reply in the history depends on.
 pub(super) const UNOBSERVED: u32 = 0;
@@ -117,7 +117,7 @@ pub(super) struct EncodedHistory<'h> {
     symbol_ids: Interner<SymbolKey<'h>>,
     /// Caches transitions by state and symbol: the next state plus one, or zero if the reply does
     /// not match.
-    memo: Memo,
+    memo: Map<(u32, u32), u32>,
     pub(super) initial: u32,
     /// Whether the model's hints give the valid states for every reply in the history.
     has_full_hints: bool,
@@ -136,7 +136,7 @@ impl<'h> EncodedHistory<'h> {
             observed: vec![false; 2],
             symbols: Vec::new(),
             symbol_ids: Interner::default(),
-            memo: Memo::default(),
+            memo: Map::default(),
             initial: INITIAL,
             has_full_hints: true,
             state_space: StateSpace::All,
@@ -187,7 +187,7 @@ impl<'h> EncodedHistory<'h> {
         reply: Option<&'h dyn Value>,
         is_legal: bool,
     ) -> Rule {
-        let number = self.symbol_ids.number(SymbolKey(operation, reply));
+        let number = self.symbol_ids.intern(SymbolKey(operation, reply));
         if number as usize == self.symbols.len() {
             let is_read = self.model.is_read(operation);
             self.symbols.push(Symbol { operation, reply, is_read, is_legal });
@@ -326,11 +326,11 @@ impl<'h> EncodedHistory<'h> {
         if let StateSpace::Versions(versions) = &mut self.state_space {
             return Some(versions.append(state, symbol));
         }
-        if let Some(known) = self.memo.get(state, symbol) {
+        if let Some(known) = self.memo.get(&(state, symbol)).copied() {
             return known.checked_sub(1);
         }
         let to = self.apply(state, symbol);
-        self.memo.insert(state, symbol, to.map_or(0, |to| to + 1));
+        self.memo.insert((state, symbol), to.map_or(0, |to| to + 1));
         to
     }
 

@@ -9,7 +9,6 @@ use std::rc::Rc;
 use rehearsal_core::history;
 use rehearsal_core::service::{Accepts, Data, Outcome, Sequential};
 
-use super::intern;
 use super::table::{self, StateTable};
 use crate::AdtOperation;
 
@@ -31,7 +30,7 @@ impl<T: Data> Value for T {
         self == typed(other)
     }
     fn fingerprint(&self) -> u64 {
-        intern::hash(self)
+        rehearsal_core::hash::hash_of(self)
     }
 }
 

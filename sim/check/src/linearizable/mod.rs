@@ -51,7 +51,6 @@ mod encoded;
 pub(crate) mod erased;
 mod explain;
 mod frontier;
-mod intern;
 mod lookahead;
 mod online;
 pub(crate) mod table;

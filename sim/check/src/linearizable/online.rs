@@ -11,7 +11,7 @@ use rehearsal_core::service::{Accepts, Sequential};
 use super::Budget;
 use super::encoded::Rule;
 use super::frontier::{FrontierSearch, Step, Transitions};
-use super::intern::Interner;
+use rehearsal_core::hash::Interner;
 
 /// The maximum number of distinct pending operations. Identical ones count once.
 const MAX_CLASSES: usize = 24;
@@ -83,7 +83,7 @@ impl<M: Sequential> Transitions for InternTables<M> {
         let (operation, reply) = self.symbols[symbol as usize].as_ref()?;
         let (after, given) = M::apply(self.states.get(state - 1), operation);
         let fits = reply.as_ref().is_none_or(|required| *required == given);
-        fits.then(|| self.states.number(after) + 1)
+        fits.then(|| self.states.intern(after) + 1)
     }
     fn states(&self) -> usize {
         self.states.len() + 1
@@ -95,7 +95,7 @@ impl<M: Sequential> Transitions for InternTables<M> {
 
 impl<M: Sequential> InternTables<M> {
     fn number(&mut self, state: M::State) -> u32 {
-        self.states.number(state) + 1
+        self.states.intern(state) + 1
     }
 
     fn symbol(&mut self, operation: M::Operation, reply: Option<M::Reply>) -> Rule {
@@ -314,7 +314,7 @@ impl<M: Sequential> Online<M> {
     fn collect_garbage(&mut self) {
         let mut states = Interner::default();
         let tables = &self.tables;
-        let mut new = |old: u32| states.number(tables.states.get(old - 1).clone()) + 1;
+        let mut new = |old: u32| states.intern(tables.states.get(old - 1).clone()) + 1;
         self.search.renumber(&mut new);
         for rule in &mut self.classes {
             *rule = rule.renumbered(&mut new);

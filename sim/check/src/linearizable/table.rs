@@ -7,7 +7,7 @@ use rehearsal_core::service::{Accepts, Sequential};
 
 use super::encoded::{Rule, UNOBSERVED};
 use super::erased::{State, Value, typed};
-use super::intern::Interner;
+use rehearsal_core::hash::Interner;
 
 /// The ID of the initial state.
 pub(crate) const INITIAL: u32 = 1;
@@ -53,7 +53,7 @@ struct Table<M: Sequential>(Interner<M::State>);
 
 impl<M: Sequential> Table<M> {
     fn number(&mut self, state: M::State) -> u32 {
-        self.0.number(state) + INITIAL
+        self.0.intern(state) + INITIAL
     }
 
     fn state(&self, number: u32) -> &M::State {

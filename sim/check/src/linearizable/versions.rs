@@ -6,7 +6,7 @@
 //! that range, and never builds a sequence.
 
 use super::encoded::UNOBSERVED;
-use super::intern::Interner;
+use rehearsal_core::hash::Interner;
 
 /// The versions of an append-only object: the prefixes of the sequences that replies contain.
 pub(super) struct Versions {
@@ -123,7 +123,7 @@ impl Versions {
 
     fn node(&mut self, begin: usize, end: usize, length: usize) -> u32 {
         let number = |n: usize| u32::try_from(n).expect("a history fits into memory");
-        let node = self.nodes.number((number(begin), number(length)));
+        let node = self.nodes.intern((number(begin), number(length)));
         if node as usize == self.ends.len() {
             self.ends.push(number(end));
         }

@@ -4,7 +4,7 @@ use rehearsal_core::history::Call;
 use rehearsal_core::service::Outcome;
 
 use super::operations::{MicroOp, Transactions};
-use super::table::{Table, mix};
+use rehearsal_core::hash::{Interner, Map};
 
 /// The sentinel for a missing transaction, key or write ID.
 pub(super) const NONE: u32 = u32::MAX;
@@ -60,7 +60,7 @@ pub(super) struct IndexedHistory<'a> {
     starts: Vec<u32>,
     /// The offset of each transaction in `writes`.
     write_starts: Vec<u32>,
-    write_ids: Table,
+    write_ids: Map<(u32, u64), u32>,
     /// The first write that repeats an earlier key and value.
     repeat: Option<Write>,
     /// The initial value of every register.
@@ -124,13 +124,13 @@ impl<'a> IndexedHistory<'a> {
             micro_keys: Vec::with_capacity(micros),
             starts: Vec::new(),
             write_starts: Vec::new(),
-            write_ids: Table::default(),
+            write_ids: Map::default(),
             repeat: None,
             initial: None,
             versions: Vec::new(),
             writers: Vec::new(),
         };
-        let mut numbers = Table::default();
+        let mut numbers = Interner::default();
         let mut last_write: Vec<u32> = Vec::new();
         for txn in 0..index.calls.len() {
             index.starts.push(number(index.micro_keys.len()));
@@ -164,34 +164,19 @@ impl<'a> IndexedHistory<'a> {
         Ok(index)
     }
 
-    fn key_number(&mut self, key: u64, numbers: &mut Table) -> u32 {
-        let keys = &self.keys;
-        let new = number(keys.len());
-        let known = numbers.insert(
-            mix(key, 0),
-            new,
-            |other| keys[other as usize] == key,
-            |other| mix(keys[other as usize], 0),
-        );
-        known.unwrap_or_else(|| {
+    fn key_number(&mut self, key: u64, numbers: &mut Interner<u64>) -> u32 {
+        let id = numbers.intern(key);
+        if id as usize == self.keys.len() {
             self.keys.push(key);
-            new
-        })
+        }
+        id
     }
 
     fn insert(&mut self, write: Write) {
-        let writes = &self.writes;
-        let known = self.write_ids.insert(
-            mix(write.value, write.key.into()),
-            number(writes.len()),
-            |other| {
-                let other = &writes[other as usize];
-                (other.key, other.value) == (write.key, write.value)
-            },
-            |other| mix(writes[other as usize].value, writes[other as usize].key.into()),
-        );
+        let id = number(self.writes.len());
+        let first = *self.write_ids.entry((write.key, write.value)).or_insert(id);
         self.writes.push(write);
-        if let Some(first) = known {
+        if first != id {
             self.writes[first as usize].is_repeated = true;
             self.repeat.get_or_insert(write);
         }
@@ -236,10 +221,7 @@ impl<'a> IndexedHistory<'a> {
 
     /// The ID of the first write of `value` to `key`.
     pub(super) fn write_of(&self, key: u32, value: u64) -> Option<u32> {
-        self.write_ids.find(mix(value, key.into()), |other| {
-            let other = &self.writes[other as usize];
-            (other.key, other.value) == (key, value)
-        })
+        self.write_ids.get(&(key, value)).copied()
     }
 
     /// The transactions whose commit was acknowledged, in invocation order.

@@ -22,7 +22,6 @@ mod register_check;
 mod saturate;
 mod schedule;
 mod search;
-mod table;
 
 pub(super) use log_cycles::log_cycles;
 

@@ -10,9 +10,9 @@ use crate::assessment::Assessment;
 use crate::effects::Payloads;
 use crate::protocol::{Kinds, Message, NodeId, NodeStatus, Protocol, StreamId, Timer};
 use crate::simulation::Digest;
-use crate::simulation::dense_map::hash_of;
 use crate::simulation::host::{Host, State};
 use crate::view::View;
+use rehearsal_core::hash::hash_of;
 
 const FOREIGN: &str = "a run's values all belong to one protocol";
 

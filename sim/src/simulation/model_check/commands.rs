@@ -1,10 +1,10 @@
 //! Translates an execution into script commands.
 
-use super::intern::Map;
 use super::node::Envelope;
 use super::transitions::Action;
 use super::{Model, Successors};
 use crate::simulation::verdict::LINEARIZABLE;
+use rehearsal_core::hash::Map;
 
 impl Model<'_> {
     /// Returns the script commands for each step along a path of encoded states, followed by those

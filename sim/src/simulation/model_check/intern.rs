@@ -1,11 +1,9 @@
 //! Assigns consecutive IDs to distinct values, in order of first use.
 
-use std::hash::{BuildHasherDefault, Hash, Hasher};
+use std::hash::{Hash, Hasher};
 use std::ops::Index;
 
-use indexmap::{IndexMap, IndexSet};
-
-pub(super) type Map<K, V> = IndexMap<K, V, BuildHasherDefault<WordHasher>>;
+use rehearsal_core::hash::{Map, Set, WordHasher};
 
 /// The memory of a map, without what its keys and values point to.
 pub(super) fn map_bytes<K, V>(map: &Map<K, V>) -> usize {
@@ -14,41 +12,6 @@ pub(super) fn map_bytes<K, V>(map: &Map<K, V>) -> usize {
 
 /// The overhead of an `IndexMap` entry in bytes: a hash, an index and a control byte.
 const INDEX_BYTES: usize = 18;
-
-/// A multiplicative hasher that also counts the words that it hashes, for memory estimates.
-#[derive(Default)]
-pub(super) struct WordHasher {
-    hash: u64,
-    words: usize,
-}
-
-impl Hasher for WordHasher {
-    #[inline]
-    fn write_u64(&mut self, word: u64) {
-        let product = (self.hash ^ word).wrapping_add(1).wrapping_mul(0x9e37_79b9_7f4a_7c15);
-        self.hash = product ^ product >> 32;
-        self.words += 1;
-    }
-
-    #[inline]
-    fn write_u32(&mut self, word: u32) {
-        self.write_u64(word.into());
-    }
-
-    #[inline]
-    fn write(&mut self, bytes: &[u8]) {
-        let (words, rest) = bytes.as_chunks();
-        words.iter().for_each(|word| self.write_u64(u64::from_le_bytes(*word)));
-        if !rest.is_empty() {
-            self.write_u64(rest.iter().rfold(0, |word, byte| word << 8 | u64::from(*byte)));
-        }
-    }
-
-    #[inline]
-    fn finish(&self) -> u64 {
-        self.hash
-    }
-}
 
 /// Hashes an encoded state. The result is the same on every platform.
 #[inline]
@@ -93,13 +56,13 @@ impl Hasher for Key {
 }
 
 pub(super) struct Interner<T> {
-    values: IndexSet<T, BuildHasherDefault<WordHasher>>,
+    values: Set<T>,
     hashed_words: usize,
 }
 
 impl<T> Default for Interner<T> {
     fn default() -> Self {
-        Interner { values: IndexSet::default(), hashed_words: 0 }
+        Interner { values: Set::default(), hashed_words: 0 }
     }
 }
 

@@ -30,7 +30,8 @@ use self::state::State;
 use self::transitions::Miss;
 use self::typed::{Host, Typed};
 use super::verdict::LINEARIZABLE;
-use crate::catalog::{ConfigError, Entry};
+use crate::catalog::Entry;
+use crate::config_error::ConfigError;
 use crate::plan::{ErasedConfig, Plan};
 use crate::protocol::Protocol;
 

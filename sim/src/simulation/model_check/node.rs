@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use super::Property;
 use super::history::Completion;
-use super::intern::{Interner, Map};
+use super::intern::Interner;
 use super::transitions::{NodeSummary, Route, Transitions};
 use super::typed::{Host, Request};
 use crate::history::CallId;
@@ -12,6 +12,7 @@ use crate::plan::{Order, Plan};
 use crate::protocol::NodeId;
 use crate::service::Outcome;
 use crate::simulation::run::LIVELOCK_LIMIT;
+use rehearsal_core::hash::Map;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Input {

@@ -1,10 +1,11 @@
 //! Computes the successors of a global state from cached results alone.
 
 use super::history::Invocation;
-use super::intern::{Map, map_bytes};
+use super::intern::map_bytes;
 use super::node::{Input, Output, Status, Step};
 use super::state::{Budget, State};
 use super::{Bounds, Observed};
+use rehearsal_core::hash::Map;
 
 /// One step of an execution. Nodes are indexes; messages and timers are interned.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -36,13 +36,13 @@ use routes::Routes;
 use transit::LinkId;
 
 use super::CompiledPlan;
-use super::dense_map::DenseMap;
 use super::link_counters::LinkCounters;
 use crate::distribution::Sampler;
 use crate::plan::{Burst, Order};
 use crate::protocol::NodeId;
 use crate::random::{Keyed, KeyedPurpose, Probability};
 use crate::time::{SimTime, Span};
+use rehearsal_core::hash::Map;
 
 /// The random numbers that decide a message's latency and loss.
 #[derive(Clone, Copy, Debug, Default)]
@@ -92,7 +92,7 @@ pub(crate) struct Network {
     /// The number of messages sent, by link and kind.
     sent: LinkCounters,
     /// The latest scheduled arrival on each FIFO link that has been used.
-    latest: DenseMap<LinkId, SimTime>,
+    latest: Map<LinkId, SimTime>,
     /// Until when a message that a `latency` fault delayed holds up others on a FIFO link.
     pub(crate) blocked_until: SimTime,
     /// Whether any network fault is active.
@@ -100,7 +100,7 @@ pub(crate) struct Network {
     faults: ActiveNetworkFaults,
     /// Whether a link is in a loss burst, by fault occurrence (`None` for the link's own bursts)
     /// and link.
-    bursts: DenseMap<(Option<usize>, LinkId), bool>,
+    bursts: Map<(Option<usize>, LinkId), bool>,
     /// The link queues, in order of first use.
     queues: Vec<(LinkId, LinkQueue)>,
     queue_of: BTreeMap<LinkId, u32>,
@@ -129,11 +129,11 @@ impl Network {
             config,
             ahead: vec![MessageSamples::default(); sent.cells()],
             sent,
-            latest: DenseMap::default(),
+            latest: Map::default(),
             blocked_until: SimTime::ZERO,
             is_faulty: false,
             faults: ActiveNetworkFaults::default(),
-            bursts: DenseMap::default(),
+            bursts: Map::default(),
             queues: Vec::new(),
             queue_of: BTreeMap::new(),
             detours: None,
@@ -272,7 +272,7 @@ impl Network {
         if self.is_faulty && arrival > self.blocked_until && self.faults.latency(msg_id).is_some() {
             self.blocked_until = arrival;
         }
-        let latest = self.latest.get_or_insert(link, arrival);
+        let latest = self.latest.entry(link).or_insert(arrival);
         *latest = arrival.max(*latest);
         *latest
     }
@@ -327,7 +327,7 @@ impl Network {
         link: LinkId,
     ) -> bool {
         let [changes, loses] = self.draw(purpose, msg_id);
-        let within = self.bursts.get_or_insert((fault, link), false);
+        let within = self.bursts.entry((fault, link)).or_insert(false);
         *within = match *within {
             true => !burst.ends.hits(changes),
             false => burst.begins.hits(changes),
@@ -365,7 +365,7 @@ impl Network {
     pub(crate) fn heal(&mut self, fault: usize) {
         self.faults.end(fault);
         self.unmet.retain(|other| *other != fault);
-        self.bursts.retain(|(of, _)| *of != Some(fault));
+        self.bursts.retain(|(of, _), _| *of != Some(fault));
         self.refresh_flags();
     }
 

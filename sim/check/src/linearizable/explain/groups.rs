@@ -3,9 +3,9 @@
 
 use super::super::super::adt_semantics::AdtOperation;
 use super::super::encoded::{EncodedHistory, Rule};
-use super::super::intern::Interner;
 use super::reply;
 use crate::linearizable::erased::{Call, Model};
+use rehearsal_core::hash::Interner;
 
 /// A union-find structure with path halving.
 struct UnionFind(Vec<usize>);
@@ -38,7 +38,7 @@ pub(super) fn groups(model: Model, calls: &[Call]) -> Vec<usize> {
     let mut numbers: Interner<u64> = Interner::default();
     let mut nodes: Vec<usize> = Vec::new();
     let mut node = |sets: &mut UnionFind, number: u64| {
-        let known = numbers.number(number) as usize;
+        let known = numbers.intern(number) as usize;
         if known == nodes.len() {
             nodes.push(sets.add());
         }

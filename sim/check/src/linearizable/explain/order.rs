@@ -7,8 +7,8 @@ use rehearsal_core::sort::CompactSort;
 
 use super::{end, is_completed, reply};
 use crate::linearizable::erased::{Call, Model, Reply};
-use crate::linearizable::intern::{Interner, Memo};
 use crate::linearizable::table::{INITIAL, StateTable};
+use rehearsal_core::hash::{Interner, Map};
 
 /// The maximum number of operations, so that a set of them fits in a `u64`.
 const MAX_OPS: usize = 64;
@@ -30,7 +30,7 @@ pub(super) struct Orders<'p> {
     ranked: Vec<usize>,
     states: Box<dyn StateTable>,
     /// Caches the next state by state and operation. Zero means that the reply does not match.
-    transitions: Memo,
+    transitions: Map<(u32, u32), u32>,
     steps: usize,
 }
 
@@ -57,7 +57,7 @@ impl<'p> Orders<'p> {
             before: part.iter().map(before).collect(),
             ranked,
             states: model.table(0),
-            transitions: Memo::default(),
+            transitions: Map::default(),
             steps: 0,
         })
     }
@@ -81,12 +81,12 @@ impl<'p> Orders<'p> {
     /// The state after operation `index`, or `None` if its recorded reply is invalid in `state`.
     fn step(&mut self, state: u32, index: usize) -> Option<u32> {
         let key = u32::try_from(index).expect("at most 64 operations");
-        if let Some(known) = self.transitions.get(state, key) {
+        if let Some(known) = self.transitions.get(&(state, key)).copied() {
             return (known != 0).then_some(known);
         }
         let call = &self.part[index];
         let after = self.states.step(state, call.operation, reply(call), true);
-        self.transitions.insert(state, key, after.unwrap_or(0));
+        self.transitions.insert((state, key), after.unwrap_or(0));
         after
     }
 
@@ -124,7 +124,7 @@ impl<'p> Orders<'p> {
             }
             path.pop();
         }
-        failed.number((placed, state));
+        failed.intern((placed, state));
         false
     }
 
@@ -138,7 +138,7 @@ impl<'p> Orders<'p> {
         let mut stack = vec![(0, INITIAL)];
         while let Some((placed, state)) = stack.pop() {
             let known = seen.len();
-            if self.steps == 0 || (seen.number((placed, state)) as usize) < known {
+            if self.steps == 0 || (seen.intern((placed, state)) as usize) < known {
                 continue;
             }
             self.steps -= 1;
