@@ -4,6 +4,10 @@
 //! the [`catalog`]. [`parts`] has reusable components, and [`events`] has event types that several
 //! protocols share so that the same invariants check them all. The code is meant to be read beside
 //! the papers that it cites, and uses their names.
+//!
+//! A bundled protocol imports from `rehearsal_sim::authoring` and the other modules of that crate,
+//! and each of its invariants cites a source. Declare its entry with `Entry::shared`, and put its
+//! tests in its family's `tests/runs/` folder. `CONTRIBUTING.md` lists the other steps.
 
 pub mod catalog;
 

@@ -1,7 +1,8 @@
 //! Lets a protocol add metrics and warnings to the verdict when a run ends.
 
 use crate::metrics::MetricDefinitions;
-use crate::record::{EvidenceWriter, Metrics, Warning, WarningKind};
+use crate::metrics::Metrics;
+use crate::record::{EvidenceWriter, Warning, WarningKind};
 use crate::time::{SimTime, Span};
 use crate::vocabulary::Aliases;
 
@@ -224,13 +225,5 @@ impl Assessment {
 
     pub(crate) fn why_unchecked(&self, name: &str) -> Option<&'static str> {
         self.unchecked.iter().find(|(of, _)| *of == name).map(|(_, reason)| *reason)
-    }
-}
-
-// Former names, kept for compatibility.
-#[doc(hidden)]
-impl Assessment {
-    pub fn warn_of(&mut self, metric: &str, text: &str) {
-        self.warn_metric(metric, text);
     }
 }

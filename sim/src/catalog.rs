@@ -4,15 +4,17 @@ mod capabilities;
 
 use std::sync::Arc;
 
-use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use crate::authoring::Checks;
 use crate::bug::{BugInfo, PlantedBug};
+pub use crate::config_error::ConfigError;
+use crate::config_error::parse;
 use crate::divergence::Divergence;
 use crate::extension;
-use crate::parse::ParseError;
+use crate::extension::downcast_config;
 use crate::plan::{ErasedConfig, Plan, RunOptions};
+pub use crate::property_info::PropertyInfo;
 pub use crate::protocol::RoleInfo;
 use crate::protocol::{Config, ConfigDiagnostic, Kinds, Probe, Protocol, Role};
 use crate::random::Stream;
@@ -140,27 +142,6 @@ pub const ENGINE_METRICS: &[&str] = &[
     "writes_survived",
     "writes_torn",
 ];
-
-/// Metadata for a property.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct PropertyInfo {
-    /// The property's name in `[[expect]]`.
-    pub name: &'static str,
-    /// The property, stated in one sentence.
-    pub sentence: &'static str,
-    /// The property's source, such as a paper and section.
-    pub citation: &'static str,
-}
-
-/// An error from parsing a protocol's configuration.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ConfigError {
-    /// The path of the offending key inside the table: `election_timeout`, `a.b[2]`; empty for the
-    /// table itself.
-    pub path: String,
-    /// The serde error message.
-    pub message: String,
-}
 
 impl Entry {
     /// Creates the entry for a protocol.
@@ -318,20 +299,4 @@ fn configure<C: Config>(table: &Value) -> Result<ErasedConfig, ConfigError> {
         Some(extension) => (extension.configure)(table),
         None => Ok(ErasedConfig(Arc::new(parse::<C>(table)?))),
     }
-}
-
-/// Deserializes a protocol's table.
-pub(crate) fn parse<T: DeserializeOwned>(table: &Value) -> Result<T, ConfigError> {
-    crate::parse::parse(table).map_err(config_error)
-}
-
-#[inline(never)]
-fn config_error(error: ParseError) -> ConfigError {
-    let (path, problem) = (error.dotted_path(), error.problem);
-    ConfigError { path, message: problem.to_string() }
-}
-
-/// Downcasts a configuration to `C`. Panics if another protocol's entry created it.
-pub(crate) fn downcast_config<C: Config>(config: &ErasedConfig) -> &C {
-    extension::split(config).0
 }

@@ -13,7 +13,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
-use crate::catalog::{ConfigError, parse};
+use crate::config_error::{ConfigError, parse};
 use crate::parse::{NameKind, Problem};
 use crate::plan::ErasedConfig;
 use crate::protocol::{Config, ConfigDiagnostic, Protocol};
@@ -207,4 +207,9 @@ fn also_expecting(mut error: ConfigError, keys: &Map<String, Value>) -> ConfigEr
         error.message = problem.to_string();
     }
     error
+}
+
+/// Downcasts a configuration to `C`. Panics if another protocol's entry created it.
+pub(crate) fn downcast_config<C: Config>(config: &ErasedConfig) -> &C {
+    split(config).0
 }

@@ -1,7 +1,6 @@
 //! Online invariants: monitors that check a run's events in order, at constant cost per event.
 
 use std::any::Any;
-use std::borrow::Cow;
 use std::cell::{Ref, RefCell};
 use std::cmp::Ordering;
 use std::fmt;
@@ -10,7 +9,8 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::assessment::Assessment;
-use crate::protocol::NodeId;
+pub use crate::evidence::Evidence;
+use crate::node_id::NodeId;
 use crate::time::SimTime;
 
 // Former names, kept for compatibility.
@@ -96,39 +96,6 @@ pub trait Monitor<E> {
 pub fn hashed(state: impl Hash, mut hasher: &mut dyn Hasher) -> bool {
     state.hash(&mut hasher);
     true
-}
-
-/// The number of items that a check examined, which shows whether a pass is meaningful.
-#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
-#[non_exhaustive]
-pub struct Evidence {
-    /// The number of items. Zero means that the check was not exercised.
-    #[serde(rename = "examined")]
-    pub count: u64,
-    /// A plural noun for the items, such as `committed entries`.
-    pub unit: Cow<'static, str>,
-}
-
-impl Evidence {
-    /// Creates evidence of `count` items. `unit` is a plural noun.
-    pub const fn new(count: u64, unit: &'static str) -> Evidence {
-        Evidence { count, unit: Cow::Borrowed(unit) }
-    }
-}
-
-impl fmt::Display for Evidence {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let endings = [("ies", "y"), ("ches", "ch"), ("s", "")].into_iter();
-        let singular = endings
-            .filter(|_| self.count == 1)
-            .find_map(|(plural, ending)| Some((self.unit.strip_suffix(plural)?, ending)));
-        let (stem, ending) = singular.unwrap_or((&self.unit, ""));
-        let mut count = self.count.to_string();
-        if count.len() > 4 {
-            (1..count.len() - 2).rev().step_by(3).for_each(|index| count.insert(index, ' '));
-        }
-        write!(f, "{count} {stem}{ending}")
-    }
 }
 
 /// Boxes a monitor so that its [`Evidence`] counts only the events for which `is_tested` returns

@@ -12,29 +12,51 @@
 
 #![deny(missing_docs)]
 // Clippy permits no narrower exception. The lint on the type `LocalKey` still rejects other uses.
-#![allow(clippy::disallowed_macros, reason = "`record::notation` has a thread-local")]
+#![allow(clippy::disallowed_macros, reason = "`node_id` has a thread-local")]
+
+// A module may use only those listed before it, which `tests/suite/module_order.rs` checks.
+// - Values: bug, data_units, parse, prefetch, random, skew, distribution, vocabulary, node_id
+// - Input: config_error, plan
+// - Results: evidence, field_change, view, metrics, record, divergence, assessment
+// - Protocols: property_info, invariant, protocol, extension, uses, effects, embed, authoring,
+//   log_facts
+// - Engine: observe, script, catalog, simulation, compat
+//
+// Released signatures force these exceptions:
+// protocol -> effects: `Protocol::step` takes `Effects`, which is generic over the protocol.
+// protocol -> extension: `Config::extension` returns an `Extension` of that `Config`.
+// protocol -> uses: `Protocol::uses` returns `Uses`, whose methods take a `Role`.
+// protocol -> authoring: `Protocol::CHECKS` takes `Checks`, which is generic over the protocol.
+// protocol -> catalog: `Protocol::WRAPPER` is an `Entry`, which is built from a protocol.
+// catalog -> simulation: `Entry::of` instantiates the engine, which adds `Entry::explorable`.
 
 pub mod assessment;
 pub mod authoring;
 pub mod bug;
 pub mod catalog;
+mod compat;
+mod config_error;
 #[doc(hidden)]
 pub mod data_units;
 pub mod distribution;
 pub mod divergence;
 pub mod effects;
 pub mod embed;
+mod evidence;
 pub mod extension;
+mod field_change;
 pub mod invariant;
 #[doc(hidden)]
 pub mod log_facts;
 pub mod metrics;
+mod node_id;
 #[doc(hidden)]
 pub mod observe;
 #[doc(hidden)]
 pub mod parse;
 pub mod plan;
 pub mod prefetch;
+mod property_info;
 pub mod protocol;
 pub mod random;
 pub mod record;

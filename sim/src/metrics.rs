@@ -4,13 +4,20 @@
 //! and use histograms instead, which take a few kilobytes and keep three significant digits.
 
 mod definitions;
+pub(crate) mod latency;
 #[doc(hidden)]
 pub mod places;
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 #[doc(hidden)]
 pub use self::definitions::MetricDefinition;
 pub use self::definitions::MetricDefinitions;
-use crate::record::Latency;
+pub(crate) use self::definitions::as_field;
+use self::latency::Latency;
+
+pub(crate) type Metrics = BTreeMap<Cow<'static, str>, i64>;
 
 /// The text that stands for a metric without a sample. Not a stable API.
 #[doc(hidden)]

@@ -19,6 +19,8 @@ use crate::effects::Effects;
 use crate::extension::Extension;
 use crate::history::CallId;
 use crate::invariant::Invariant;
+use crate::metrics::{MetricDefinitions, as_field};
+pub use crate::node_id::NodeId;
 use crate::random::Stream;
 use crate::service::Service;
 use crate::time::Span;
@@ -32,27 +34,6 @@ pub use self::{
     ConfigDiagnostic as Remark, NodeStatus as Standing, Reachability as Reach,
     RecoveredRecord as Survivor,
 };
-
-/// Identifies a node. IDs start at 0 and are assigned in the order of [`Role::ALL`].
-///
-/// Traces and scripts replace the `Debug` form, such as `NodeId(3)`, with the node's name in
-/// messages, events and views. In the messages and events of a trace, another type of the same name
-/// keeps its form.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct NodeId(pub u32);
-
-impl Debug for NodeId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        crate::record::write_node_id(self.0, f)
-    }
-}
-
-impl NodeId {
-    /// Returns the ID as an index into a list of nodes.
-    pub fn index(self) -> usize {
-        self.0 as usize
-    }
-}
 
 /// Names the variants (*kinds*) of a message, timer or event type. Scripts, traces, fault filters
 /// and digests identify values by kind. Implement it with [`kinds!`](crate::kinds).
@@ -378,54 +359,34 @@ pub struct Probe {
 ///
 /// The implementing type is the in-memory state of one node. A crash drops it, and
 /// [`Protocol::boot`] rebuilds it from the records on disk.
+///
+/// # Required items
+///
+/// Write two methods, [`boot`](Self::boot) and [`step`](Self::step). The macro
+/// [`declare!`](crate::declare) supplies the required constants and types, with defaults for those
+/// that you omit.
+///
+/// # Optional items
+///
+/// | To | Items |
+/// |---|---|
+/// | Check safety | [`CHECKS`](Self::CHECKS) for closures, or [`INVARIANTS`](Self::INVARIANTS) for monitors |
+/// | Let faults target a leader | [`standing`](Self::standing), [`RANKS`](Self::RANKS) |
+/// | Show state in traces and the replay | [`view`](Self::view), [`fmt_event`](Self::fmt_event) |
+/// | Report metrics | [`METRICS`](Self::METRICS), [`KEY_FIGURES`](Self::KEY_FIGURES), [`PROBES`](Self::PROBES), [`define_metrics`](Self::define_metrics) |
+/// | Qualify the verdict | [`missing_quorum`](Self::missing_quorum), [`uses`](Self::uses), [`assess`](Self::assess) |
+/// | Use connections | [`USES_CONNECTIONS`](Self::USES_CONNECTIONS), [`connection`](Self::connection), [`stream_event`](Self::stream_event), [`unreachable_timer`](Self::unreachable_timer) |
+/// | Shut down gracefully | [`stop`](Self::stop), [`is_healthy`](Self::is_healthy) |
+/// | Model files without checksums | [`page_cache`](Self::page_cache), [`salvage`](Self::salvage) |
+/// | Name it, and shape its starter scenario | [`ALIASES`](Self::ALIASES), [`PREFERS_FIFO`](Self::PREFERS_FIFO), [`IS_CONNECTED`](Self::IS_CONNECTED) |
+/// | Speed up large clusters | [`prefetch`](Self::prefetch) |
 pub trait Protocol: Sized + Debug + 'static {
     /// The kebab-case name: `raft`, `load-balancing`.
     const NAME: &'static str;
     /// A one-sentence description.
     const SUMMARY: &'static str;
-    /// Other names that scenarios and the command line accept for [`Protocol::NAME`].
-    const ALIASES: &'static [&'static str] = &[];
-    /// The standard names of properties, messages and other items. Not a stable API.
-    #[doc(hidden)]
-    const VOCABULARY: Vocabulary = Vocabulary::NONE;
-    /// The path of a job's input tables in its settings, where `*` is any key. Such a table has an
-    /// interval `every`, and may have a count `records` or fixed `times`. Not a stable API.
-    #[doc(hidden)]
-    const INPUT_TABLES: &'static [&'static str] = &[];
-    /// A protocol that embeds this one to add messages and timers, and runs in its place if the
-    /// config's extension selects it. It has the same name, settings, roles and bugs. Not a stable API.
-    #[doc(hidden)]
-    const WRAPPER: Option<&'static crate::catalog::Entry> = None;
-    /// The number of leading event kinds that are part of the digest. A protocol can add later ones
-    /// without changing the digests of a release. Not a stable API.
-    #[doc(hidden)]
-    const DIGESTED_EVENTS: usize = usize::MAX;
-    /// Whether reordered messages make the protocol slow. If so, `rehearsal new` configures FIFO
-    /// links.
-    const PREFERS_FIFO: bool = false;
     /// The invariants checked during a run.
     const INVARIANTS: &'static [Invariant<Self::Event>];
-    /// Registers further invariants, written as closures over events or node states.
-    const CHECKS: Option<fn(&mut Checks<Self>)> = None;
-    /// The declared metrics: counters, gauges as `<name>_max`, and per-node metrics without the
-    /// node name (`served`, `served_fairness_milli`, `busy_mean_milli`). They are reported even
-    /// when zero. An expectation on an undeclared metric is an error.
-    const METRICS: &'static [&'static str] = &[];
-    /// The metrics to show first in the summary and the report, each with its label: `("elections",
-    /// "elections won")`.
-    const KEY_FIGURES: &'static [(&'static str, &'static str)] = &[];
-    /// Coverage probes. They are counted and reported like metrics, and a sweep lists those it
-    /// reached.
-    const PROBES: &'static [Probe] = &[];
-    /// The current roles that a node can report in [`NodeStatus::rank`], such as `leader`. Faults
-    /// can target nodes by current role.
-    const RANKS: &'static [&'static str] = &[];
-    /// Whether the protocol assumes a reliable transport such as TCP. If so, `rehearsal new`
-    /// configures no message loss, and hosts refuse messages to crashed processes.
-    const IS_CONNECTED: bool = false;
-    /// Whether messages travel over simulated TCP-like connections by default. A scenario overrides
-    /// this with `network.connections`.
-    const USES_CONNECTIONS: bool = false;
     /// The bugs that can be planted, or [`NoBugs`](crate::bug::NoBugs) if there are none.
     type Bug: PlantedBug;
     /// The settings, available through [`Effects::config`].
@@ -448,6 +409,48 @@ pub trait Protocol: Sized + Debug + 'static {
 
     /// Handles one input atomically. Effects are applied after the method returns.
     fn step(&mut self, input: Input<Self>, fx: &mut Effects<'_, Self>);
+
+    /// Other names that scenarios and the command line accept for [`Protocol::NAME`].
+    const ALIASES: &'static [&'static str] = &[];
+    /// The standard names of properties, messages and other items. Not a stable API.
+    #[doc(hidden)]
+    const VOCABULARY: Vocabulary = Vocabulary::NONE;
+    /// The path of a job's input tables in its settings, where `*` is any key. Such a table has an
+    /// interval `every`, and may have a count `records` or fixed `times`. Not a stable API.
+    #[doc(hidden)]
+    const INPUT_TABLES: &'static [&'static str] = &[];
+    /// A protocol that embeds this one to add messages and timers, and runs in its place if the
+    /// config's extension selects it. It has the same name, settings, roles and bugs. Not a stable API.
+    #[doc(hidden)]
+    const WRAPPER: Option<&'static crate::catalog::Entry> = None;
+    /// The number of leading event kinds that are part of the digest. A protocol can add later ones
+    /// without changing the digests of a release. Not a stable API.
+    #[doc(hidden)]
+    const DIGESTED_EVENTS: usize = usize::MAX;
+    /// Whether reordered messages make the protocol slow. If so, `rehearsal new` configures FIFO
+    /// links.
+    const PREFERS_FIFO: bool = false;
+    /// Registers further invariants, written as closures over events or node states.
+    const CHECKS: Option<fn(&mut Checks<Self>)> = None;
+    /// The declared metrics: counters, gauges as `<name>_max`, and per-node metrics without the
+    /// node name (`served`, `served_fairness_milli`, `busy_mean_milli`). They are reported even
+    /// when zero. An expectation on an undeclared metric is an error.
+    const METRICS: &'static [&'static str] = &[];
+    /// The metrics to show first in the summary and the report, each with its label: `("elections",
+    /// "elections won")`.
+    const KEY_FIGURES: &'static [(&'static str, &'static str)] = &[];
+    /// Coverage probes. They are counted and reported like metrics, and a sweep lists those it
+    /// reached.
+    const PROBES: &'static [Probe] = &[];
+    /// The current roles that a node can report in [`NodeStatus::rank`], such as `leader`. Faults
+    /// can target nodes by current role.
+    const RANKS: &'static [&'static str] = &[];
+    /// Whether the protocol assumes a reliable transport such as TCP. If so, `rehearsal new`
+    /// configures no message loss, and hosts refuse messages to crashed processes.
+    const IS_CONNECTED: bool = false;
+    /// Whether messages travel over simulated TCP-like connections by default. A scenario overrides
+    /// this with `network.connections`.
+    const USES_CONNECTIONS: bool = false;
 
     /// Handles a change in the current connection to `peer`. Like any input, the event queues while
     /// the node is paused or busy. If connections are disabled, it is called only for
@@ -557,7 +560,28 @@ pub trait Protocol: Sized + Debug + 'static {
 
     /// Defines the labels, units and meanings of the metrics, for reports and `list metrics`. By
     /// default, a metric's name gives its label and unit.
-    fn define_metrics(_metrics: &mut crate::metrics::MetricDefinitions) {}
+    fn define_metrics(_metrics: &mut MetricDefinitions) {}
+}
+
+impl MetricDefinitions {
+    /// Adds the definitions of a protocol that this one embeds.
+    pub fn include<P: Protocol>(&mut self) {
+        self.add_probes(P::PROBES);
+        P::define_metrics(self);
+        P::KEY_FIGURES.iter().for_each(|(name, label)| self.set_label(name, label));
+    }
+
+    pub(crate) fn add_probes(&mut self, probes: &[Probe]) {
+        for probe in probes {
+            self.add([probe.name, "||Times that ", &as_field(probe.sentence)].concat());
+        }
+    }
+
+    pub(crate) fn of<P: Protocol>() -> MetricDefinitions {
+        let mut all = MetricDefinitions::default();
+        all.include::<P>();
+        all
+    }
 }
 
 /// A protocol whose state can be cloned, compared and hashed for state-space exploration. The

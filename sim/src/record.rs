@@ -22,21 +22,20 @@ use serde::{Deserialize, Serialize};
 
 #[doc(hidden)]
 pub use causal_chain::ChainStep;
+pub(crate) use evidence::EvidenceWriter;
 #[doc(hidden)]
 pub use evidence::WarningKind;
 pub use evidence::{Check, CheckStatus, KeyFigure, Warning};
-pub(crate) use evidence::{EvidenceWriter, Metrics};
 #[doc(hidden)]
 pub use measured::TimedViolation;
 #[doc(hidden)]
 pub use narration::{Glossary, NarratedStep, Narration, StageOptions};
 pub use notation::readable;
-pub(crate) use notation::{with_names, write_node_id, write_with_names};
 #[doc(hidden)]
 pub use steady_state::{ResourceKind, ResourceUsage, SteadyState};
 pub use trace::{
     CallOutcome, CloseReason, ConnectionChange, Detail, DropReason, FaultScope, FaultType,
-    FieldChange, NodeFault, Row, RowKind, Trace, TraceRow, UnsyncedWrites, Wait,
+    NodeFault, Row, RowKind, Trace, TraceRow, UnsyncedWrites, Wait,
 };
 pub(crate) use trace::{Citation, CountdownLog, MessageFilter, NewRow, Part, StatusStep};
 #[doc(hidden)]
@@ -46,8 +45,10 @@ pub(crate) use work::WorkWriter;
 pub use work::{Recovery, Work, WorkUnit};
 
 use crate::check::Explanation;
+pub use crate::field_change::FieldChange;
 use crate::history::ExportedHistory;
 use crate::metrics::Histogram;
+pub use crate::metrics::latency::Latency;
 
 // Former names, kept for compatibility.
 #[doc(hidden)]
@@ -266,27 +267,6 @@ pub struct OperationCounts {
     pub failed: u64,
     /// Still pending at the end, or abandoned with an unknown outcome.
     pub unknown: u64,
-}
-
-/// A latency summary in nanoseconds, with nearest-rank percentiles. It is exact for a single run.
-/// All fields are zero if there are no samples.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Latency {
-    /// The number of samples.
-    pub count: u64,
-    /// Arithmetic mean, rounded down.
-    pub mean: u64,
-    /// Median.
-    pub p50: u64,
-    /// 90th percentile.
-    pub p90: u64,
-    /// 99th percentile.
-    pub p99: u64,
-    /// 99.9th percentile.
-    pub p999: u64,
-    /// Maximum.
-    pub max: u64,
 }
 
 /// A node's name and role.

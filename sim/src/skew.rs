@@ -208,17 +208,6 @@ impl_from_string!(
     }
 );
 
-// Former names, kept for compatibility.
-#[doc(hidden)]
-impl Offset {
-    pub const MOST: Offset = Offset::MAX;
-}
-
-#[doc(hidden)]
-impl Drift {
-    pub const MOST: Drift = Drift::MAX;
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

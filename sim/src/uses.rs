@@ -4,7 +4,7 @@
 //! matter to it. Its runs are inconclusive if a scripted fault has no effect, or if an expectation
 //! bounds a metric that it does not measure.
 
-use crate::catalog::downcast_config;
+use crate::extension::downcast_config;
 use crate::plan::{Connections, DiskFault, Fault, Plan, Target};
 use crate::protocol::{Protocol, Role};
 

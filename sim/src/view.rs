@@ -5,8 +5,8 @@ mod stage;
 
 use std::fmt::{self, Display, Write as _};
 
-use crate::protocol::NodeId;
-use crate::record::FieldChange;
+use crate::field_change::FieldChange;
+use crate::node_id::NodeId;
 
 #[doc(hidden)]
 pub use collections::join;

@@ -1,5 +1,6 @@
 //! Load balancing, key placement and service graphs for rehearsal.
 
+mod compat;
 pub mod key_placement;
 pub mod load_balancing;
 pub mod services;

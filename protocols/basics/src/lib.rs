@@ -1,6 +1,7 @@
 //! Small teaching protocols for rehearsal: ping, RPC, clocks, heartbeats and file transfer.
 
 pub mod clock_sync;
+mod compat;
 pub mod lessons;
 pub mod ping;
 pub mod transfer;

@@ -53,14 +53,6 @@ impl fmt::Debug for Ballot {
     }
 }
 
-// Former names, kept for compatibility.
-impl Ballot {
-    #[doc(hidden)]
-    pub fn words(self) -> [u64; 2] {
-        self.digest_fields()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -171,31 +171,6 @@ impl fmt::Debug for Configuration {
     }
 }
 
-// Former names, kept for compatibility.
-impl Members {
-    #[doc(hidden)]
-    pub fn beside(self, one: NodeId) -> impl Iterator<Item = NodeId> {
-        self.except(one)
-    }
-
-    #[doc(hidden)]
-    pub fn always_meets(&self, other: &Members) -> bool {
-        self.quorums_intersect(other)
-    }
-}
-
-impl Configuration {
-    #[doc(hidden)]
-    pub fn everybody(&self) -> Members {
-        self.all_voters()
-    }
-
-    #[doc(hidden)]
-    pub fn always_meets(&self, other: &Configuration) -> bool {
-        self.quorums_intersect(other)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

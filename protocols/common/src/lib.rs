@@ -5,6 +5,7 @@
 pub mod acceptor;
 pub mod append_log;
 pub mod ballot;
+mod compat;
 pub mod configuration;
 pub mod counter;
 pub mod detector;

@@ -1,4 +1,4 @@
-//! Limits that protocol configurations share. `docs/limits.md` lists them.
+//! Limits that protocol configurations share. `docs/guides/limits.md` lists them.
 
 use rehearsal_sim::protocol::ConfigDiagnostic;
 use rehearsal_sim::time::Span;

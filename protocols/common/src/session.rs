@@ -159,21 +159,6 @@ impl<M: Machine> Replica<M> {
     }
 }
 
-// Former names, kept for compatibility.
-impl Session {
-    #[doc(hidden)]
-    pub fn words(&self) -> [u64; 3] {
-        self.digest_fields()
-    }
-}
-
-impl<M: Machine> Replica<M> {
-    #[doc(hidden)]
-    pub fn recall(&self, session: Session, serial: u64) -> DedupStatus<ReplyOf<M>> {
-        self.lookup(session, serial)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

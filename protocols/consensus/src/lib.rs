@@ -29,6 +29,7 @@
 
 mod ballots;
 mod call_settings;
+mod compat;
 pub mod invariants;
 pub mod multi_paxos;
 pub mod naive_broadcast;

@@ -3,8 +3,8 @@
 use std::hash::{Hash, Hasher};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use crate::catalog::PropertyInfo;
 use crate::invariant::{EventRef, Evidence, ObservedEvent};
+use crate::property_info::PropertyInfo;
 use crate::protocol::{NodeId, Protocol};
 
 /// The result of evaluating an invariant once.

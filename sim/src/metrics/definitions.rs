@@ -3,12 +3,11 @@
 use std::borrow::Cow;
 
 use super::time_unit;
-use crate::protocol::Protocol;
 
 const MEASURES: &str = include_str!("measures.txt");
 const ENGINE: &str = include_str!("engine.txt");
 
-/// The definitions of a protocol's metrics, which [`Protocol::define_metrics`] adds to those of the
+/// The definitions of a protocol's metrics, which [`Protocol::define_metrics`](crate::protocol::Protocol::define_metrics) adds to those of the
 /// simulator.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MetricDefinitions {
@@ -41,7 +40,7 @@ pub struct MetricDefinition {
 
 impl MetricDefinitions {
     /// Adds one definition per line: `name | label | meaning`, then any options. An empty label
-    /// defaults to the words of the name. [`Protocol::KEY_FIGURES`] gives the labels of its metrics.
+    /// defaults to the words of the name. [`Protocol::KEY_FIGURES`](crate::protocol::Protocol::KEY_FIGURES) gives the labels of its metrics.
     ///
     /// | Option | Meaning |
     /// |---|---|
@@ -60,25 +59,6 @@ impl MetricDefinitions {
     /// ```
     pub fn add(&mut self, lines: impl Into<Cow<'static, str>>) {
         self.tables.push(lines.into());
-    }
-
-    /// Adds the definitions of a protocol that this one embeds.
-    pub fn include<P: Protocol>(&mut self) {
-        self.add_probes(P::PROBES);
-        P::define_metrics(self);
-        P::KEY_FIGURES.iter().for_each(|(name, label)| self.set_label(name, label));
-    }
-
-    pub(crate) fn add_probes(&mut self, probes: &[crate::protocol::Probe]) {
-        for probe in probes {
-            self.add([probe.name, "||Times that ", &as_field(probe.sentence)].concat());
-        }
-    }
-
-    pub(crate) fn of<P: Protocol>() -> MetricDefinitions {
-        let mut all = MetricDefinitions::default();
-        all.include::<P>();
-        all
     }
 
     pub(crate) fn text(&self) -> String {
@@ -177,7 +157,7 @@ fn named_lines(table: &str) -> impl Iterator<Item = (&str, &str)> {
     table.lines().filter_map(|line| Some((line.split_once('|')?.0.trim(), line)))
 }
 
-fn as_field(text: &str) -> String {
+pub(crate) fn as_field(text: &str) -> String {
     text.replace(['|', '\n'], " ")
 }
 

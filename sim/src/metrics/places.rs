@@ -1,7 +1,7 @@
 //! The metrics of the clients in one place of the topology. Not a stable API.
 
 use super::MetricDefinition;
-use crate::record::Metrics;
+use crate::metrics::Metrics;
 
 /// A metric's name is one of these prefixes, followed by the name of the place.
 pub const CALLS: &str = "client_calls_in_";

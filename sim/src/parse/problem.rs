@@ -1,6 +1,6 @@
 //! Deserialization errors as data.
 //!
-//! [`ConfigError`](crate::catalog::ConfigError) and serde's custom errors can only carry text. This
+//! [`ConfigError`](crate::config_error::ConfigError) and serde's custom errors can only carry text. This
 //! module writes that text, and no other module reads it. The wording is serde's, because a
 //! `Deserialize` implementation can forward the error of another deserializer.
 

@@ -2,7 +2,7 @@
 
 use super::network_change::{Change, NetworkChange};
 use crate::distribution::Distribution;
-use crate::protocol::NodeId;
+use crate::node_id::NodeId;
 use crate::random::Probability;
 use crate::skew::{Drift, Offset};
 use crate::time::{SimTime, Span};
@@ -347,21 +347,6 @@ pub enum Target {
     It,
     /// The other endpoint of the message that triggered the fault.
     Peer,
-}
-
-// Former names, kept for compatibility.
-#[doc(hidden)]
-impl Fault {
-    pub fn ends_when_the_world_heals(&self) -> bool {
-        self.ends_at_heal()
-    }
-}
-
-#[doc(hidden)]
-impl Occurrence {
-    pub fn is_of_a_message(&self) -> bool {
-        self.involves_message()
-    }
 }
 
 #[cfg(test)]

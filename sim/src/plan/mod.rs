@@ -41,7 +41,7 @@ pub use processor::Processor;
 pub use settings::{Connections, Cpu, Settings, TimedRequest};
 pub use workload::{HotKeys, Load, SizeDistribution, Workload};
 
-use crate::protocol::NodeId;
+use crate::node_id::NodeId;
 use crate::time::{SimTime, Span};
 
 // Former names, kept for compatibility.

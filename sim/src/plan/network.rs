@@ -1,7 +1,7 @@
 //! The network model: latency, loss, bandwidth and topology.
 
 use crate::distribution::Distribution;
-use crate::protocol::NodeId;
+use crate::node_id::NodeId;
 use crate::random::Probability;
 use crate::time::Span;
 

@@ -4,8 +4,6 @@
 //! They are stored in [`RunSummary::metrics`] under a reserved prefix, which only this module uses
 //! (`docs/decisions/0008-extending-released-types.md`).
 
-use std::borrow::Cow;
-use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Bound;
 
@@ -13,16 +11,15 @@ use rehearsal_core::sort::CompactSort;
 use serde::{Deserialize, Serialize};
 
 use super::{Measured, RunSummary, RunVerdict};
-use crate::invariant::Evidence;
+use crate::evidence::Evidence;
 use crate::metrics::MetricDefinitions;
+use crate::metrics::Metrics;
 use crate::time::{SimTime, Span};
 
 const PREFIX: &str = "evidence.";
 /// The text after the property's name in the warning about an expected violation. Stored sweeps
 /// contain it, so [`Warning::expected_violation`] must keep accepting it.
 const AS_EXPECTED: &str = " violated, as expected";
-
-pub(crate) type Metrics = BTreeMap<Cow<'static, str>, i64>;
 
 /// The result of checking one property or expectation in a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

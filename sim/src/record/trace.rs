@@ -30,6 +30,7 @@ pub use self::timers::Countdown;
 pub(crate) use self::timers::CountdownLog;
 use super::Narration;
 use super::notation::readable;
+use crate::field_change::FieldChange;
 
 /// The events of a run, in order.
 ///
@@ -197,63 +198,6 @@ pub struct TraceRow {
     /// For a [`RowKind::View`] row, the fields that changed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<FieldChange>,
-}
-
-/// A change that a step made to one field of a node's view.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct FieldChange {
-    /// The field's name.
-    pub field: String,
-    /// The old value, or `None` if the field was added.
-    pub from: Option<String>,
-    /// The new value, or `None` if the field was removed.
-    pub to: Option<String>,
-}
-
-impl fmt::Display for FieldChange {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let FieldChange { field, from, to } = self;
-        match (from, to) {
-            (None, to) => write!(f, "{field}: {}", to.as_deref().unwrap_or("-")),
-            (Some(from), to) => write!(f, "{field}: {from} -> {}", to.as_deref().unwrap_or("-")),
-        }
-    }
-}
-
-impl FieldChange {
-    /// Appends a change to a row's payload, as one line with the tab-separated name, new value and
-    /// old value.
-    pub(crate) fn pack(packed: &mut String, field: &str, from: Option<&str>, to: Option<&str>) {
-        fn push(packed: &mut String, text: &str) {
-            if text.bytes().any(|byte| byte <= b'\n') {
-                packed.push_str(&text.replace(['\t', '\n'], " "));
-            } else {
-                packed.push_str(text);
-            }
-        }
-        if !packed.is_empty() {
-            packed.push('\n');
-        }
-        push(packed, field);
-        packed.push('\t');
-        if let Some(to) = to {
-            packed.push('=');
-            push(packed, to);
-        }
-        if let Some(from) = from {
-            packed.push_str("\t=");
-            push(packed, from);
-        }
-    }
-
-    fn unpack(line: &str) -> FieldChange {
-        let mut parts = line.split('\t');
-        let field = parts.next().unwrap_or_default().to_owned();
-        let mut value = || parts.next()?.strip_prefix('=').map(str::to_owned);
-        let (to, from) = (value(), value());
-        FieldChange { field, from, to }
-    }
 }
 
 impl<'a> Row<'a> {
@@ -428,52 +372,6 @@ impl Trace {
 
     pub fn countdowns(&self) -> &[Countdown] {
         &self.countdowns
-    }
-}
-
-// Former names, kept for compatibility.
-#[doc(hidden)]
-impl Trace {
-    pub fn stretch(&self, rows: std::ops::Range<usize>) -> Trace {
-        self.slice(rows)
-    }
-
-    pub fn broken_law(&self, messages: &super::MessageCounts) -> Option<String> {
-        self.violated_invariant(messages)
-    }
-}
-
-impl FromIterator<TraceRow> for Trace {
-    /// Builds a trace from owned rows. They keep their IDs, even if those are not consecutive.
-    fn from_iter<I: IntoIterator<Item = TraceRow>>(rows: I) -> Trace {
-        let mut trace = Trace::default();
-        let mut known = BTreeMap::new();
-        for row in rows {
-            let (detail, mut payload) = match row.kind {
-                RowKind::View => Default::default(),
-                kind => legacy::parse(kind, &row.text),
-            };
-            for change in row.changes.iter().filter(|_| row.kind == RowKind::View) {
-                let FieldChange { field, from, to } = change;
-                FieldChange::pack(&mut payload, field, from.as_deref(), to.as_deref());
-            }
-            let counted = row.address.rsplit_once('#').and_then(|(stream, digits)| {
-                let nth: u32 = digits.parse().ok()?;
-                (nth > 0 && nth.to_string() == digits).then_some((stream, nth))
-            });
-            let (stream, nth) = counted.unwrap_or((&row.address, 0));
-            let TraceRow { id, at_ns, kind, node, peer, cause, .. } = row;
-            let (detail, raw) = (&detail, payload.as_str());
-            let row = Row { id, at_ns, kind, node, peer, cause, stream, nth, detail, raw };
-            trace.append(&row, &mut known);
-        }
-        trace
-    }
-}
-
-impl PartialEq for Trace {
-    fn eq(&self, other: &Trace) -> bool {
-        self.omitted == other.omitted && self.window == other.window && self.rows().eq(other.rows())
     }
 }
 
@@ -685,3 +583,37 @@ impl Part {
 
 #[cfg(test)]
 mod tests;
+
+impl FromIterator<TraceRow> for Trace {
+    /// Builds a trace from owned rows. They keep their IDs, even if those are not consecutive.
+    fn from_iter<I: IntoIterator<Item = TraceRow>>(rows: I) -> Trace {
+        let mut trace = Trace::default();
+        let mut known = BTreeMap::new();
+        for row in rows {
+            let (detail, mut payload) = match row.kind {
+                RowKind::View => Default::default(),
+                kind => legacy::parse(kind, &row.text),
+            };
+            for change in row.changes.iter().filter(|_| row.kind == RowKind::View) {
+                let FieldChange { field, from, to } = change;
+                FieldChange::pack(&mut payload, field, from.as_deref(), to.as_deref());
+            }
+            let counted = row.address.rsplit_once('#').and_then(|(stream, digits)| {
+                let nth: u32 = digits.parse().ok()?;
+                (nth > 0 && nth.to_string() == digits).then_some((stream, nth))
+            });
+            let (stream, nth) = counted.unwrap_or((&row.address, 0));
+            let TraceRow { id, at_ns, kind, node, peer, cause, .. } = row;
+            let (detail, raw) = (&detail, payload.as_str());
+            let row = Row { id, at_ns, kind, node, peer, cause, stream, nth, detail, raw };
+            trace.append(&row, &mut known);
+        }
+        trace
+    }
+}
+
+impl PartialEq for Trace {
+    fn eq(&self, other: &Trace) -> bool {
+        self.omitted == other.omitted && self.window == other.window && self.rows().eq(other.rows())
+    }
+}

@@ -5,7 +5,8 @@ use std::borrow::Cow;
 
 use serde::Serialize;
 
-use super::{ComponentSeries, Latency, Metrics, Record, RunSummary, Series};
+use super::{ComponentSeries, Latency, Record, RunSummary, Series};
+use crate::metrics::Metrics;
 
 /// The key of a stored figure. [`RunSummary::counters`] omits this prefix.
 macro_rules! keys {

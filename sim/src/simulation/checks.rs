@@ -2,8 +2,8 @@
 
 use super::bit;
 use super::environment::Environment;
-use crate::catalog::PropertyInfo;
 use crate::invariant::{Cluster, Invariant, Monitor, ObservedEvent};
+use crate::property_info::PropertyInfo;
 use crate::protocol::{Kinds, NodeId};
 use crate::record::ViolationKind;
 

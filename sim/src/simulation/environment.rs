@@ -22,12 +22,13 @@ use super::transport::Transport;
 use super::work::{BusyTimes, OutputLog};
 use super::workload::Workload;
 use super::{CompiledPlan, Faults};
+use crate::node_id::{with_names, write_with_names};
 use crate::plan::{Plan, RunOptions};
 use crate::protocol::{Message, NodeId, NodeStatus, Probe};
 use crate::random::{Keyed, Seed};
 use crate::record::{
     Detail, DropReason, FaultBand, FaultOccurrence, Health, MessageCounts, NodeFault, RowKind,
-    StatusChange, Violation, ViolationKind, Wait, with_names, write_with_names,
+    StatusChange, Violation, ViolationKind, Wait,
 };
 use crate::time::SimTime;
 use crate::uses::Uses;

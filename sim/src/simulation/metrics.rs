@@ -7,9 +7,10 @@ use super::leadership::{CANDIDATE, Leadership};
 use super::operation_log::ALL_TIME;
 use crate::assessment::Assessment;
 use crate::catalog::ENGINE_METRICS;
+use crate::metrics::Metrics;
 use crate::metrics::{MetricDefinitions, UNITS, needs_sample};
 use crate::plan::Fault;
-use crate::record::{EvidenceWriter, Health, Metrics};
+use crate::record::{EvidenceWriter, Health};
 use crate::skew::Skew;
 use crate::uses::Feature;
 

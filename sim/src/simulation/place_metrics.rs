@@ -2,9 +2,9 @@
 
 use super::engine::Engine;
 use super::operation_log::{Status, latency};
+use crate::metrics::Metrics;
 use crate::metrics::places;
 use crate::plan::Place;
-use crate::record::Metrics;
 
 impl<'a> dyn Engine<'a> + '_ {
     /// Adds the metrics of each place, if the places are regions or several of them have clients.

@@ -8,10 +8,10 @@ use std::fmt::Debug;
 
 use super::causes::Causes;
 use super::network::MessageId;
+use crate::node_id::write_with_names;
 use crate::protocol::NodeId;
 use crate::record::{
     CallOutcome, CountdownLog, Detail, NewRow, Part, Row, RowKind, Trace, TraceRow,
-    write_with_names,
 };
 
 /// Collects trace rows. Beyond the limit, it keeps the rows around the first fault (half of the

@@ -2,7 +2,6 @@
 //! overrides them, for example to model a partly upgraded cluster.
 
 use crate::bug::BugSet;
-use crate::catalog;
 use crate::extension::{self, AnyExtension};
 use crate::plan::{Plan, PlannedNode};
 use crate::protocol::{NodeId, Protocol};
@@ -28,7 +27,7 @@ impl<'a, P: Protocol> Versions<'a, P> {
         let version = |node: Option<&'a PlannedNode>| {
             let config = node.and_then(|node| node.config.as_ref()).unwrap_or(&plan.config);
             Version {
-                config: catalog::downcast_config::<P::Config>(config),
+                config: extension::downcast_config::<P::Config>(config),
                 extension: extension::of::<P::Config>(config),
                 value_size: extension::value_size::<P::Config>(config),
                 bugs: BugSet::of(node.and_then(|node| node.bugs.as_ref()).unwrap_or(&plan.bugs)),

@@ -46,11 +46,3 @@ impl NodeRange {
         (self.first..self.first + self.count).map(NodeId)
     }
 }
-
-// Former names, kept for compatibility.
-impl NodeRange {
-    #[doc(hidden)]
-    pub fn place(&self, node: NodeId) -> Option<usize> {
-        self.index_of(node)
-    }
-}

@@ -105,12 +105,6 @@ impl<M: Machine> Log<M> {
         Log { base: (index, term), entries: Vec::new() }
     }
 
-    /// The former name of [`Log::after_snapshot`].
-    #[doc(hidden)]
-    pub fn behind(index: u64, term: u64) -> Log<M> {
-        Log::after_snapshot(index, term)
-    }
-
     /// Returns the index of the last compacted entry, or 0 if the log was never compacted.
     pub fn base_index(&self) -> u64 {
         self.base.0

@@ -1,4 +1,14 @@
 //! Planted bugs, most of them from Kafka's history.
+//!
+//! Three are adapted, because the model cannot express the original:
+//!
+//! - `StaleLastStableOffset` was a race between threads, and simulated steps are atomic. Here a
+//!   fetch looks for open transactions when it arrives, but reads the high watermark when it
+//!   completes.
+//! - `TruncatesBelowHighWatermark` was a missing guard, which has no effect unless a truncation
+//!   offset is wrong. The planted bug computes one.
+//! - `ProducerEpochReused` is how Kafka 3.9 behaves. The planted bug restores that behaviour under
+//!   `transaction.version = 2`.
 
 use rehearsal_sim::bug::{BugInfo, PlantedBug};
 

@@ -71,7 +71,7 @@
 //! 6. `checks/`: the guarantees as invariants, and end-to-end accounting.
 //!
 //! `mutant!(fx, bug, correct, faulty)` marks a planted [`Bug`]. On a first reading, follow only its
-//! `correct` argument. `docs/systems/kafka.md` lists the differences from Kafka.
+//! `correct` argument. `docs/systems/kafka-behaviour.md` lists the differences from Kafka.
 
 mod api;
 mod apps;

@@ -9,7 +9,8 @@ use super::detail::{
     CallOutcome, CloseReason, ConnectionChange, Detail, DropReason, FaultScope, FaultType,
     NodeFault, UnsyncedWrites, Wait,
 };
-use crate::record::notation::{readable, with_names};
+use crate::node_id::with_names;
+use crate::record::notation::readable;
 
 /// An old phrase and its current wording. `{}` matches any text, which is copied unchanged.
 type Rewording = (&'static str, &'static str);

@@ -4,7 +4,8 @@ use rehearsal_core::sorted::SortedMap;
 
 use super::{Period, bucket_for, length};
 use crate::effects::SeriesUpdate;
-use crate::record::{ComponentSeries, Latency, Metrics};
+use crate::metrics::Metrics;
+use crate::record::{ComponentSeries, Latency};
 use crate::simulation::component_series::samples;
 use crate::simulation::operation_log::ALL_TIME;
 use crate::time::{SimTime, Span};

@@ -92,12 +92,6 @@ impl Stamp {
     pub fn happened_before(&self, other: &Stamp) -> bool {
         self != other && self.vector.iter().zip(&other.vector).all(|(mine, theirs)| mine <= theirs)
     }
-
-    // A former name, kept for compatibility.
-    #[doc(hidden)]
-    pub fn is_before(&self, other: &Stamp) -> bool {
-        self.happened_before(other)
-    }
 }
 
 /// An event's position in a total order: by timestamp, with ties broken by event ID.
