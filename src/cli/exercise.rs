@@ -6,9 +6,10 @@ use rehearsal_experiments::{table, text};
 use rehearsal_scenarios::exercise::{self, Exercise, Kind, Task};
 use rehearsal_sim::catalog::Entry;
 
-use super::grade::{ANSWERS, load, student_of};
+use super::grade::load;
 use super::results::{display_path, probe_output};
 use super::{Exit, Failure, console, options, overwrite, shrink};
+use rehearsal_teaching::class::{ANSWERS, student_of};
 
 /// Arguments of `exercise`.
 #[derive(clap::Args, Debug)]

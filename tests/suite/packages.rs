@@ -53,6 +53,7 @@ fn may_depend(from: &str, to: &str) -> bool {
         // The store's tests use a run of `ping`.
         ("store", "protocols-basics") => true,
         ("store", "experiments" | "formats" | "reports" | "scenarios") => true,
+        ("teaching", "experiments" | "scenarios" | "store") => true,
         (_, "sim") | ("experiments", "scenarios") => true,
         // Only with the feature `html`.
         ("experiments", "reports") => true,

@@ -7,7 +7,6 @@ mod host;
 mod process;
 mod shrink;
 
-use rehearsal_experiments::grade::grade;
 use rehearsal_nodes::{ENTRY, Program};
 use rehearsal_reports::{Reproduce, report};
 use rehearsal_scenarios::exercise::{self, Exercise, Task};
@@ -15,6 +14,7 @@ use rehearsal_scenarios::{self as scenarios, Loaded, Report};
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::{Plan, RunOptions};
 use rehearsal_sim::record::Record;
+use rehearsal_teaching::grade::grade;
 use serde::Deserialize;
 use serde_json::{Value, json};
 

@@ -5,12 +5,12 @@ use std::path::Path;
 use rehearsal_experiments::violations::reasons;
 use rehearsal_reports::course::{self as html, Link};
 use rehearsal_scenarios::Loaded;
-use rehearsal_scenarios::course::{BUILT_IN, Course, Lesson, Part};
 use rehearsal_scenarios::exercise::Exercise;
 use rehearsal_scenarios::library;
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::RunOptions;
 use rehearsal_sim::record::RunVerdict;
+use rehearsal_teaching::course::{BUILT_IN, Course, Lesson, Part};
 
 use super::folder::{Folder, INDEX};
 use crate::cli::{Failure, console, exec, grade, options};

@@ -10,12 +10,12 @@ use std::sync::Arc;
 
 use rehearsal_experiments::runner;
 use rehearsal_reports::gallery::DemoOutcome;
-use rehearsal_scenarios::course::Course;
 use rehearsal_scenarios::gallery::{BUILT_IN, Demo, Gallery};
 use rehearsal_scenarios::nearest;
 use rehearsal_scenarios::text::{MAX_SOURCE_BYTES, read_file};
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::RunOptions;
+use rehearsal_teaching::course::Course;
 
 use self::course::CourseBuild;
 use self::folder::{Folder, INDEX};

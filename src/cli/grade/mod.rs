@@ -1,27 +1,22 @@
 //! `rehearsal grade`: grades one submission or a whole class.
 
-mod class;
-mod files;
-mod names;
 mod output;
-mod submission;
 
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use rehearsal_experiments::grade::{Grade, grade};
 use rehearsal_experiments::{exec, runner};
 use rehearsal_nodes::{NOT_REPEATABLE, Program};
 use rehearsal_scenarios::exercise::{Exercise, Kind, Task};
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::record::RunVerdict;
+use rehearsal_teaching::grade::{Grade, grade};
 use serde_json::Value;
 
-pub(super) use self::names::{ANSWERS, student_of};
 use self::output::Sheet;
-use self::submission::Submission;
 use super::results::{display_path, probe_folder, put_file};
 use super::{Exit, Failure, console, junit, options};
+use rehearsal_teaching::class::{self, Submission};
 
 /// Arguments of `grade`.
 #[derive(clap::Args, Debug)]
@@ -79,8 +74,13 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
         [&args.csv, &args.junit, &args.gradescope].into_iter().flatten().map(PathBuf::as_path);
     let own: Vec<&Path> = files.chain([&*out]).collect();
     let not_submissions = [&own[..], &[Path::new(&args.exercise)]].concat();
-    let class::Class { submissions: mut class, skipped } =
-        class::find(&args.submissions, args.student.as_deref(), &exercise, &not_submissions)?;
+    let class::Class { submissions: mut class, skipped } = class::find(
+        &args.submissions,
+        args.student.as_deref(),
+        &exercise,
+        &not_submissions,
+        &console::warn,
+    )?;
     if args.gradescope.is_some() && class.len() > 1 {
         return Err(Failure::new(
             format!("--gradescope takes one submission, but there are {}", class.len()),

@@ -2,16 +2,16 @@
 
 use std::path::{Path, PathBuf};
 
-use rehearsal_experiments::grade::Grade;
 use rehearsal_experiments::{table, text};
 use rehearsal_scenarios::exercise::{Exercise, Kind, Task};
 use rehearsal_sim::record::RunVerdict;
+use rehearsal_teaching::grade::Grade;
 use serde_json::{Value, json};
 
-use super::submission::Submission;
 use crate::cli::junit::{Case, Problem};
 use crate::cli::results::{display_path, run_line};
 use crate::cli::{Failure, console, overwrite, shrink};
+use rehearsal_teaching::class::Submission;
 
 /// One student's grades, in the order of the tasks.
 pub(super) struct Sheet<'a> {

@@ -1,37 +1,47 @@
 //! Splits a file or folder into one submission per student.
 
+mod files;
+mod names;
+mod submission;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use rehearsal_scenarios::exercise::{Answers, Exercise};
 use rehearsal_sim::sort::CompactSort;
 
-use super::files::{self, entries, is_generated};
-use super::names::{self, Upload, marks_submission, student_of};
-use super::submission::{self, Submission, is_named_program};
-use crate::cli::overwrite::is_same_file;
-use crate::cli::results::display_path;
-use crate::cli::{Failure, console};
+use self::files::{entries, is_generated};
+pub use self::names::{ANSWERS, student_of};
+use self::names::{Upload, marks_submission};
+use self::submission::is_named_program;
+pub use self::submission::{Problem, Submission};
+use rehearsal_experiments::error::Failure;
+use rehearsal_experiments::text::{describe_io_error, display_path, escape_controls};
+use rehearsal_store::overwrite::is_same_file;
 
 /// The submissions found at the path to grade.
-pub(super) struct Class {
+pub struct Class {
     /// The submissions, sorted by student.
-    pub(super) submissions: Vec<Submission>,
+    pub submissions: Vec<Submission>,
     /// The names of the entries that belong to no student.
-    pub(super) skipped: Vec<String>,
+    pub skipped: Vec<String>,
 }
 
 /// Finds the submissions at `path`. `own` lists the grader's input and output paths, which are
 /// never treated as submissions.
-pub(super) fn find(
+///
+/// # Errors
+/// If the path is unreadable, has no submissions, or does not show whose they are.
+pub fn find(
     path: &Path,
     student: Option<&str>,
     exercise: &Exercise,
     own: &[&Path],
+    warn: &dyn Fn(&str),
 ) -> Result<Class, Failure> {
     let unreadable = |error| {
         Failure::new(
-            format!("cannot read {}: {}", display_path(path), console::describe_io_error(&error)),
+            format!("cannot read {}: {}", display_path(path), describe_io_error(&error)),
             "",
         )
     };
@@ -48,7 +58,7 @@ pub(super) fn find(
             return split(path, inside, exercise);
         }
         inside.retain(|entry| !names::is_hidden(entry) && !names::is_output_folder(entry));
-        check_is_one_submission(path, &inside, exercise)?;
+        check_is_one_submission(path, &inside, exercise, warn)?;
     }
     let student = student.map_or_else(|| student_of(path), str::to_owned);
     // The id becomes the name of the student's feedback folder, so it must be a plain file name.
@@ -90,7 +100,7 @@ fn split(folder: &Path, inside: Vec<PathBuf>, exercise: &Exercise) -> Result<Cla
     }
     skipped.compact_sort();
     if groups.is_empty() {
-        let others = format!("; skipped: {}", console::escape_controls(&skipped.join(", ")));
+        let others = format!("; skipped: {}", escape_controls(&skipped.join(", ")));
         let others = if skipped.is_empty() { "" } else { &others };
         return Err(Failure::new(
             format!("{} contains no submissions{others}", display_path(folder)),
@@ -194,6 +204,7 @@ fn check_is_one_submission(
     folder: &Path,
     inside: &[PathBuf],
     exercise: &Exercise,
+    warn: &dyn Fn(&str),
 ) -> Result<(), Failure> {
     let (parts, others): (Vec<&PathBuf>, Vec<_>) =
         inside.iter().partition(|one| marks_submission(one));
@@ -219,7 +230,7 @@ fn check_is_one_submission(
         .map(|path| display_path(path))
         .collect();
     if !modules.is_empty() {
-        console::warn(&format!(
+        warn(&format!(
             "{} is one submission, because it has a program named `node`; not graded separately: {}",
             display_path(folder),
             modules.join(", ")

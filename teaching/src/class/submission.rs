@@ -9,25 +9,28 @@ use super::files::{self, imports, is_go, is_program, is_starter};
 use super::names::{
     self, ANSWERS, has_extension, is_archive, is_attachment, is_copy_of, is_source,
 };
-use crate::cli::console;
-use crate::cli::results::display_path;
+use rehearsal_experiments::text::{describe_io_error, display_path};
 
 /// One student's work. A part that the exercise does not ask for is `None`.
-pub(super) struct Submission {
-    pub(super) student: String,
-    pub(super) answers: Option<Result<Answers, Problem>>,
-    pub(super) program: Option<Result<PathBuf, Problem>>,
+pub struct Submission {
+    /// The student's ID.
+    pub student: String,
+    /// The answers to the questions.
+    pub answers: Option<Result<Answers, Problem>>,
+    /// The node program.
+    pub program: Option<Result<PathBuf, Problem>>,
     /// If the program lies in a class folder, the files beside it that belong to this student.
-    pub(super) uploads: Option<Vec<PathBuf>>,
+    pub uploads: Option<Vec<PathBuf>>,
     /// Notes for the teacher, such as which files were graded or ignored.
-    pub(super) notes: Vec<String>,
+    pub notes: Vec<String>,
 }
 
 /// Why a part of a submission cannot be graded.
-pub(super) struct Problem {
+pub struct Problem {
     /// The category of the problem: `missing`, `unreadable` or `ambiguous`.
-    pub(super) kind: &'static str,
-    pub(super) message: String,
+    pub kind: &'static str,
+    /// The explanation for the teacher.
+    pub message: String,
 }
 
 impl Problem {
@@ -127,7 +130,7 @@ impl Submission {
     }
 
     /// Flags a program that would run outside the WASI sandbox.
-    pub(super) fn require_isolation(&mut self) {
+    pub fn require_isolation(&mut self) {
         if let Some(Ok(file)) = &self.program
             && !files::is_isolated(file)
         {
@@ -149,7 +152,7 @@ impl Submission {
     }
 
     /// The problem that prevents grading `task`, if there is one.
-    pub(super) fn problem(&self, task: &Task) -> Option<&Problem> {
+    pub fn problem(&self, task: &Task) -> Option<&Problem> {
         match task.kind {
             Kind::Program => self.program.as_ref()?.as_ref().err(),
             _ => self.answers.as_ref()?.as_ref().err(),
@@ -193,7 +196,7 @@ fn read_answers(file: &Path, exercise: &Exercise) -> Result<Answers, Problem> {
         return Err(Problem::unsupported(file));
     }
     Answers::read(file, exercise)
-        .map_err(|error| Problem::unreadable(file, &console::describe_io_error(&error)))
+        .map_err(|error| Problem::unreadable(file, &describe_io_error(&error)))
 }
 
 /// Selects the answer file. It prefers files named like an answer file to other text files, and a

@@ -1,4 +1,4 @@
-//! Parses course files, which arrange narrated scenarios into lessons. Not a stable API.
+//! Parses course files, which arrange narrated scenarios into lessons.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -6,7 +6,7 @@ use std::path::Path;
 use serde::Deserialize;
 
 macro_rules! bundled {
-    ($($name:literal),*) => { concat!($(include_str!(concat!("../gallery/course/", $name, ".toml"))),*) };
+    ($($name:literal),*) => { concat!($(include_str!(concat!("../course/", $name, ".toml"))),*) };
 }
 
 /// The TOML text of the bundled course.

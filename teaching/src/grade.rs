@@ -11,10 +11,10 @@ use rehearsal_sim::record::{CheckStatus, Health, Record, RunSummary, RunVerdict}
 use rehearsal_sim::time::Span;
 use serde_json::{Value, json};
 
-use crate::determinism::is_repeatable;
-use crate::error::Failure;
-use crate::evidence::{Totals, is_unexercised};
-use crate::{exec, text, violations};
+use rehearsal_experiments::determinism::is_repeatable;
+use rehearsal_experiments::error::Failure;
+use rehearsal_experiments::evidence::{Totals, is_unexercised};
+use rehearsal_experiments::{exec, text, violations};
 
 /// The metric that counts the histories on which a protocol's own checker gave up.
 const UNDECIDED: &str = "undecided_histories";

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 /// The answer file of a handout.
-pub(crate) const ANSWERS: &str = "answers.toml";
+pub const ANSWERS: &str = "answers.toml";
 
 /// The last component of a path.
 pub(super) fn name(path: &Path) -> String {
@@ -76,7 +76,7 @@ pub(super) fn stem(path: &Path) -> String {
 }
 
 /// Derives a student id from the name of a submission's file or folder.
-pub(crate) fn student_of(path: &Path) -> String {
+pub fn student_of(path: &Path) -> String {
     let path = match path.file_name() {
         Some(_) => std::path::absolute(path),
         None => path.canonicalize(),

@@ -8,8 +8,7 @@ use rehearsal_scenarios::exercise::{Answers, Exercise, bundled_starter};
 use rehearsal_sim::sort::CompactSort;
 
 use super::names::{self, has_extension, is_archive, is_document};
-use crate::cli::console;
-use crate::cli::results::display_path;
+use rehearsal_experiments::text::{describe_io_error, display_path};
 
 /// The number of folder levels that are searched.
 const MAX_DEPTH: usize = 8;
@@ -45,11 +44,7 @@ fn walk(
         return Vec::new();
     }
     let inside = entries(path).unwrap_or_else(|error| {
-        notes.push(format!(
-            "cannot read {}: {}",
-            display_path(path),
-            console::describe_io_error(&error)
-        ));
+        notes.push(format!("cannot read {}: {}", display_path(path), describe_io_error(&error)));
         Vec::new()
     });
     let inside = inside.iter().filter(|entry| !is_skipped(entry));
@@ -122,7 +117,7 @@ pub(super) fn why_not_a_program(file: &Path) -> Option<String> {
         [b"#!", b"\0asm", b"\x7fELF", b"MZ", b"\xcf\xfa\xed\xfe", b"\xca\xfe\xba\xbe"];
     let bytes = match head(file, MAX_BYTES) {
         Ok(bytes) => bytes,
-        Err(error) => return Some(console::describe_io_error(&error)),
+        Err(error) => return Some(describe_io_error(&error)),
     };
     let text = String::from_utf8_lossy(&bytes);
     let text = text.trim_start_matches('\u{feff}').trim_start();
