@@ -5,10 +5,10 @@ use serde::Deserialize as _;
 use serde_json::{Map, Value, json};
 
 use crate::load::{Loaded, load_derived};
+use crate::path::Path;
 use crate::report::Report;
 use crate::schema::{forms_at, of_config};
 use crate::toml_text;
-use crate::tree::Path;
 use crate::values::Rate;
 
 /// The tables that do not apply under a constant load.

@@ -11,10 +11,11 @@ use schemars::{JsonSchema, SchemaGenerator};
 use serde_json::{Value, json};
 
 use crate::diagnose;
+use crate::path::Path;
 use crate::read::LoadContext;
 use crate::report::Finding;
 use crate::schema::alternatives;
-use crate::tree::{Data, Path, Tree};
+use crate::tree::{Data, Tree};
 
 /// The schema keyword that gives the unit of an integer setting, such as `ms`.
 pub(crate) const KEYWORD: &str = "x-unit";

@@ -3,42 +3,12 @@
 
 use rehearsal_sim::random::Probability;
 use rehearsal_sim::simulation::model_check::Bounds;
-use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
+use crate::language::ExhaustiveTable;
 use crate::load::load_derived;
 use crate::{Loaded, toml_text};
-
-/// Bounds on each execution of `rehearsal explore --strategy exhaustive`, summed over all nodes. Other
-/// subcommands do not use this table.
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct ExhaustiveTable {
-    /// Maximum number of client operations. Each can be of any kind in the workload's `mix`, on any
-    /// client. There are none without a `[workload]`.
-    #[schemars(extend("default" = 2))]
-    calls: Option<u8>,
-    /// Maximum number of operations pending on one client.
-    #[schemars(extend("default" = 1))]
-    concurrency: Option<u8>,
-    /// Number of keys that operations choose from.
-    #[schemars(extend("default" = 1))]
-    keys: Option<u8>,
-    /// Maximum number of timers that fire.
-    #[schemars(extend("default" = 1))]
-    timers: Option<u8>,
-    /// Maximum number of crashes. A crashed node can restart at any later step. Restarting a process
-    /// that exited on its own also counts as a crash.
-    #[schemars(extend("default" = 1))]
-    crashes: Option<u8>,
-    /// Maximum number of additional deliveries of messages. Defaults to 1 if the network duplicates
-    /// messages, and to 0 otherwise.
-    duplicates: Option<u8>,
-    /// Maximum number of messages dropped from FIFO links; other links can lose any number. Defaults to
-    /// 1 if the network sets `loss`, and to 0 otherwise.
-    drops: Option<u8>,
-}
 
 /// Settings that the model checker applies as written, or that do not affect a run.
 const APPLIED: &str =

@@ -5,8 +5,8 @@ use serde_json::Value;
 
 use crate::language::FAULT_KINDS;
 use crate::library;
-use crate::reference::{self, meaning, rows, table, text};
-use crate::schema::schema;
+use crate::published_schema::schema;
+use crate::reference::keys::{self, meaning, rows, table, text};
 use crate::swarm;
 
 const INTRODUCTION: &str = "\
@@ -35,7 +35,7 @@ restart_after = \"50ms\"
 
 Every fault type has a scenario in `scenarios/faults/` that fails if the fault is removed. To apply a
 condition for the whole run, use `[network]`, `[topology]`, `[processor]`, `[clock]`, `[disk]` or
-`[node]`; see the [scenario reference](scenario-reference.md).
+`[node]`; see the [scenario reference](scenario/README.md).
 
 Each injection has its own random stream, derived from the fault's text and its occurrence number.
 Removing a fault therefore does not change the random choices of other faults, or the loss and latency
@@ -171,10 +171,10 @@ fn append_fault_type(page: &mut String, root: &Value, fault: &Value, kind: &str)
     page.push_str(&format!("Not simulated: {does_not}\n\n"));
     let rows = rows(root, fault, &Value::Null, "", &|key| key == kind);
     let parameters: Vec<_> = rows.into_iter().filter(|row| row.key != kind).collect();
-    if parameters.is_empty() || reference::kind(root, schema) != "table" {
-        let range = reference::range(root, schema);
+    if parameters.is_empty() || keys::kind(root, schema) != "table" {
+        let range = keys::range(root, schema);
         let range = if range.is_empty() { String::new() } else { format!(", {range}") };
-        let kind_of = reference::kind(root, schema);
+        let kind_of = keys::kind(root, schema);
         page.push_str(&format!("Type: {kind_of}{range}.\n"));
     }
     if !parameters.is_empty() {

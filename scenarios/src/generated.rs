@@ -9,11 +9,12 @@
 use serde_json::Value;
 
 use crate::report::Finding;
-use crate::sizes::DIRECTIVE;
 use crate::source::Sources;
 use crate::tree::Tree;
 
 pub(crate) const KEY: &str = "generated";
+/// Starts the comment that lists the cluster sizes to which a scenario may shrink.
+pub(crate) const DIRECTIVE: &str = "# cluster-sizes:";
 
 /// The headers that releases wrote for a swarm or a guided search. `*` stands for any text.
 const SWARM_HEADERS: [&str; 3] = [

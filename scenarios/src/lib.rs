@@ -16,17 +16,29 @@
 #![deny(missing_docs)]
 #![cfg_attr(not(feature = "full"), allow(dead_code, reason = "the full build uses it"))]
 
+// A module may use only those listed before it, which `tests/suite/module_order.rs` checks.
+// - Text: source, text, path, report, syntax, tree, suggest, placeholder
+// - Bundled files: library, gallery, exercise_files, places
+// - Language: values, formula, language, toml_text, diagnose, read
+// - Command line: assign, matrix, overrides
+// - Included files: files, schema, properties, schema_cursor, data_file, arrivals_csv,
+//   distribution_files, round_trips
+// - Plans: aliases, durations, conditional, generated, sizes, resolve, hints, table_form,
+//   narration, schedule, swarm, load
+// - Derived scenarios: control, constant_load, exhaustive, search_space, shrink, validation,
+//   exercise
+// - Documentation: published_schema, reference, faults_page, starter, compat
+
 mod aliases;
 mod arrivals_csv;
+mod assign;
+mod compat;
 mod conditional;
 #[cfg(feature = "full")]
 #[doc(hidden)]
 pub mod constant_load;
 #[doc(hidden)]
 pub mod control;
-#[cfg(feature = "full")]
-#[doc(hidden)]
-pub mod course;
 #[cfg(feature = "full")]
 mod data_file;
 mod diagnose;
@@ -35,11 +47,14 @@ mod durations;
 #[cfg(feature = "full")]
 #[doc(hidden)]
 pub mod exercise;
+#[cfg(feature = "full")]
+mod exercise_files;
 #[doc(hidden)]
 pub mod exhaustive;
 #[cfg(feature = "full")]
 mod faults_page;
 mod files;
+mod formula;
 #[cfg(feature = "full")]
 pub mod gallery;
 mod generated;
@@ -50,7 +65,11 @@ mod load;
 mod matrix;
 mod narration;
 mod overrides;
+mod path;
+mod placeholder;
+mod places;
 mod properties;
+mod published_schema;
 mod read;
 #[cfg(feature = "full")]
 mod reference;
@@ -61,6 +80,7 @@ mod round_trips;
 pub mod schedule;
 mod schema;
 mod schema_cursor;
+mod search_space;
 pub mod shrink;
 #[doc(hidden)]
 pub mod sizes;
@@ -69,6 +89,7 @@ mod source;
 mod starter;
 mod suggest;
 mod swarm;
+mod syntax;
 mod table_form;
 #[doc(hidden)]
 pub mod text;
@@ -89,17 +110,17 @@ pub use load::{
 pub use matrix::{Axis, MAX_POINTS, Point, Setting};
 #[doc(hidden)]
 pub use properties::Redactor;
+pub use published_schema::schema;
 #[cfg(feature = "full")]
-pub use reference::reference;
+pub use reference::{reference, reference_pages};
 pub use report::{Finding, Report, Severity, SourceLocation};
-pub use schema::schema;
+#[doc(hidden)]
+pub use search_space::SearchSpace;
 #[cfg(feature = "full")]
 pub use starter::starter;
 pub use suggest::nearest;
 #[doc(hidden)]
 pub use suggest::{did_you_mean, similar};
-#[doc(hidden)]
-pub use swarm::SearchSpace;
 pub use swarm::{Swarm, SwarmScenario};
 
 // Names from earlier releases, kept for compatibility.

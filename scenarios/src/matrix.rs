@@ -9,12 +9,13 @@ use std::collections::BTreeMap;
 use rehearsal_core::sort::CompactSort;
 use serde_json::Value;
 
+use crate::assign;
 use crate::diagnose;
-use crate::overrides;
+use crate::path::{Path, Step};
 use crate::report::{Finding, Severity};
 use crate::source::{Site, Sources};
 use crate::toml_text;
-use crate::tree::{Data, Path, Step, Tree};
+use crate::tree::{Data, Tree};
 
 /// The maximum number of points in a matrix.
 pub const MAX_POINTS: u32 = 1000;
@@ -36,12 +37,6 @@ impl Setting {
             other => toml_text::value(other),
         }
     }
-
-    /// The former name of [`Self::label`].
-    #[doc(hidden)]
-    pub fn shown(&self) -> String {
-        self.label()
-    }
 }
 
 /// One point of a matrix.
@@ -60,12 +55,6 @@ impl Point {
     pub fn label(&self) -> String {
         let one = |setting: &Setting| format!("{} = {}", setting.key, setting.label());
         self.settings.iter().map(one).collect::<Vec<_>>().join(", ")
-    }
-
-    /// The former name of [`Self::label`].
-    #[doc(hidden)]
-    pub fn shown(&self) -> String {
-        self.label()
     }
 }
 
@@ -204,7 +193,7 @@ fn parse_flag(
         findings.push(diagnose::matrix_flag_without_values(Site::new(source, 0..text.len())));
         return None;
     };
-    let site = overrides::trimmed(source, text, 0, key.len());
+    let site = assign::trimmed(source, text, 0, key.len());
     let Some(paths) = parse_key(key) else {
         findings.push(diagnose::bad_axis_key(site));
         return None;
@@ -212,16 +201,16 @@ fn parse_flag(
     let before = findings.len();
     let mut read = Vec::new();
     for (from, to) in split_list(values) {
-        let value_site = overrides::trimmed(source, text, key.len() + 1 + from, key.len() + 1 + to);
+        let value_site = assign::trimmed(source, text, key.len() + 1 + from, key.len() + 1 + to);
         let value = &text[value_site.span()];
         if value.is_empty() {
             findings.push(diagnose::axis_value_missing(value_site));
             continue;
         }
         match range::expand(value).filter(|_| paths != [Path::of("title")]) {
-            None => read.extend(overrides::read(value, value_site, findings)),
+            None => read.extend(assign::read(value, value_site, findings)),
             Some(Ok(values)) => read.extend(values.iter().filter_map(|value| {
-                let tree = overrides::read(value, value_site.clone(), findings)?;
+                let tree = assign::read(value, value_site.clone(), findings)?;
                 Some(Tree { site: value_site.clone(), key: value_site.clone(), ..tree })
             })),
             Some(Err(why)) => findings.push(
@@ -401,10 +390,39 @@ impl Matrix {
             let mut value = value.clone();
             value.key = axis.key.clone();
             for path in &axis.paths {
-                findings.extend(overrides::put(tree, path, value.clone(), &axis.key).err());
+                findings.extend(assign::put(tree, path, value.clone(), &axis.key).err());
             }
         }
     }
+}
+
+/// The maximum number of matrix points that an error lists.
+const MAX_LISTED_POINTS: usize = 12;
+
+/// The error for loading a single plan from a matrix scenario without `--point`.
+pub(crate) fn missing_point(site: Site, points: &[Point]) -> Finding {
+    let count = points.len();
+    let what = match count {
+        1 => "this scenario has a matrix of 1 point: select it with --point 1".to_owned(),
+        _ => format!("this scenario has a matrix of {count} points: select one with --point"),
+    };
+    let mut finding = Finding::error(site, what);
+    for point in points.iter().take(MAX_LISTED_POINTS) {
+        finding = finding.help(format!("--point {} is {}", point.number, point.label()));
+    }
+    if count > MAX_LISTED_POINTS {
+        finding = finding.help(format!("... and so on, up to --point {count}"));
+    }
+    finding.help("`rehearsal run` without --point runs them all, and reports them on one page")
+}
+
+/// Adds the first affected matrix point to a diagnostic that applies to only some points.
+pub(crate) fn at_point(finding: Finding, first: &Point, points: usize) -> Finding {
+    let more = match points {
+        1 => String::new(),
+        _ => format!(" and {} more", points - 1),
+    };
+    finding.help(format!("this occurs at point {}{more}: {}", first.number, first.label()))
 }
 
 #[cfg(test)]

@@ -9,9 +9,10 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use crate::diagnose;
+use crate::path::{Path, Step};
 use crate::report::Finding;
 use crate::source::Site;
-use crate::tree::{Path, Step, Tree};
+use crate::tree::Tree;
 
 /// Parsing of a table stops after about this many errors.
 const MAX_ERRORS: usize = 50;

@@ -10,8 +10,8 @@ use annotate_snippets::{
 };
 use rehearsal_core::sort::CompactSort;
 
+use crate::path::Path;
 use crate::source::{Site, Sources};
-use crate::tree::Path;
 
 /// The maximum number of diagnostics to render. The rest are only counted, since the first errors
 /// usually cause them.
@@ -231,12 +231,6 @@ impl Report {
             line: before.matches('\n').count() + 1,
             column: before[line_start..].chars().count() + 1,
         })
-    }
-
-    /// The former name of [`Self::location`].
-    #[doc(hidden)]
-    pub fn place(&self, finding: &Finding) -> Option<SourceLocation> {
-        self.location(finding)
     }
 
     /// Renders the diagnostics as text, with their source locations underlined.

@@ -1,5 +1,4 @@
-//! Generates the JSON Schema of scenario files, for editors, from the serde types and the protocol
-//! catalog.
+//! Generates the JSON Schema of a merged scenario from the serde types and the protocol catalog.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -13,52 +12,15 @@ use serde_json::{Map, Value, json};
 
 use crate::language::{
     BitRot, BurstPhase, BurstTable, ClockDrift, ClockShift, ClockTable, CrashLoop, DailyTable,
-    DiskSlow, DiskTable, EventTable, ExpectTable, FAULT_KINDS, FaultTable, Fire, HotTable,
-    LimitsTable, LinkTable, NetworkTable, NodeTable, OnTable, OneWay, PatternTable, PlaceLinkTable,
-    PointTable, ProcessorTable, Profiles, RequestTable, RootTable, SECTIONS, Slow, SpikeTable,
-    StageTable, StepTable, SupervisorTable, SwarmTable, TheoryTable, TopologyTable, WorkloadTable,
+    DiskSlow, DiskTable, EventTable, ExhaustiveTable, ExpectTable, FAULT_KINDS, FaultTable, Fire,
+    HotTable, LimitsTable, LinkTable, NetworkTable, NodeTable, OnTable, OneWay, PatternTable,
+    PlaceLinkTable, PointTable, ProcessorTable, Profiles, RequestTable, RootTable, Slow,
+    SpikeTable, StageTable, StepTable, SupervisorTable, SwarmTable, TheoryTable, TopologyTable,
+    WorkloadTable,
 };
 use crate::matrix::MAX_POINTS;
+use crate::path::{Path, Step};
 use crate::toml_text;
-use crate::tree::{Path, Step};
-
-/// Returns the JSON Schema (draft 2020-12) of scenarios for the given protocols.
-pub fn schema(catalog: &[Entry]) -> Value {
-    let mut root = complete_schema(catalog);
-    crate::durations::widen_schema(&mut root);
-    crate::distribution_files::widen_schema(&mut root);
-    crate::aliases::widen_schema(&mut root, catalog);
-    for tables in ["$defs", "properties"] {
-        root[tables]
-            .as_object_mut()
-            .into_iter()
-            .flat_map(Map::values_mut)
-            .for_each(crate::properties::widen_schema);
-    }
-    // A base file or a matrix axis can supply a required key.
-    let required = root.as_object_mut().and_then(|root| root.remove("required"));
-    let supplied = required.iter().filter_map(Value::as_array).flatten().map(|key| {
-        let axis = json!({ "description": "An axis supplies the key.", "required": [key] });
-        let in_matrix = json!({ "required": ["matrix"], "properties": { "matrix": axis } });
-        json!({ "anyOf": [{ "required": [key] }, { "required": ["extends"] }, in_matrix] })
-    });
-    root["allOf"] = supplied.collect();
-    root["if"] = json!({ "anyOf": [{ "required": ["extends"] }, { "required": ["matrix"] }] });
-    for section in SECTIONS {
-        for keyword in ["required", "oneOf", "anyOf"] {
-            let table = root["properties"][section].as_object_mut();
-            if let Some(rule) = table.and_then(|table| table.remove(keyword)) {
-                let standalone = &mut root["else"]["properties"][section];
-                standalone["description"] = json!(
-                    "All required keys must be present unless the scenario has `extends` or a \
-                     matrix."
-                );
-                standalone[keyword] = rule;
-            }
-        }
-    }
-    root
-}
 
 /// The schema of a scenario after its base files and its matrix point are merged into it.
 pub(crate) fn complete_schema(catalog: &[Entry]) -> Value {
@@ -88,8 +50,8 @@ pub(crate) fn complete_schema(catalog: &[Entry]) -> Value {
         ("request", json!({ "type": "array", "items": object::<RequestTable>(&mut generator) })),
         ("stage", object::<StageTable>(&mut generator)),
         ("step", json!({ "type": "array", "items": object::<StepTable>(&mut generator) })),
-        ("swarm", swarm(&mut generator)),
-        ("exhaustive", object::<crate::exhaustive::ExhaustiveTable>(&mut generator)),
+        ("swarm", object::<SwarmTable>(&mut generator)),
+        ("exhaustive", object::<ExhaustiveTable>(&mut generator)),
         ("fault", json!({ "type": "array", "items": fault(&mut generator) })),
         ("expect", json!({ "type": "array", "items": expect(&mut generator, catalog) })),
         ("matrix", matrix()),
@@ -250,18 +212,6 @@ fn workload(generator: &mut SchemaGenerator, catalog: &[Entry]) -> Value {
         { "required": ["think"] }
     ]);
     workload
-}
-
-fn swarm(generator: &mut SchemaGenerator) -> Value {
-    let mut swarm = object::<SwarmTable>(generator);
-    let names: Vec<&str> = crate::swarm::names().collect();
-    for key in ["families", "without"] {
-        let text = swarm["properties"][key]["description"].as_str().unwrap_or_default();
-        let text =
-            format!("{text} Available families: {}.", crate::suggest::list(names.iter().copied()));
-        swarm["properties"][key]["description"] = json!(text);
-    }
-    swarm
 }
 
 /// Returns the schema of `[node]`, which maps node names to their overrides.

@@ -7,8 +7,9 @@ use std::sync::LazyLock;
 use rehearsal_sim::catalog::Entry;
 use serde_json::Value;
 
+use crate::path::{Path, Step};
 use crate::schema::{alternatives, complete_schema, of_config};
-use crate::tree::{Path, Step, Tree};
+use crate::tree::Tree;
 
 /// The schema keyword that gives a key's standard name.
 pub(crate) const ALIAS: &str = "x-alias";

@@ -9,10 +9,8 @@ use std::fmt;
 
 use serde_json::json;
 
-use crate::generated::has_swarm_header;
+use crate::generated::{DIRECTIVE, has_swarm_header};
 use crate::source::Sources;
-
-pub(crate) const DIRECTIVE: &str = "# cluster-sizes:";
 
 /// The permitted node counts by role. `Display` writes the directive, without a line break.
 #[derive(Clone, Debug, Default)]

@@ -6,7 +6,8 @@ use rehearsal_sim::uses::Feature;
 use rehearsal_sim::vocabulary::alias;
 use serde_json::Value;
 
-use crate::schema::{follow, keys, schema};
+use crate::published_schema::schema;
+use crate::schema::{follow, keys};
 use crate::toml_text;
 
 /// Returns a commented scenario for a protocol, which is valid without edits.

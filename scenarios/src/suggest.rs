@@ -1,6 +1,8 @@
 //! "Did you mean" suggestions for misspelled names.
 
 use rehearsal_core::sort::CompactSort;
+use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::vocabulary::is_same_name;
 
 /// The maximum number of names in a list.
 pub(crate) const MAX_LISTED: usize = 24;
@@ -121,6 +123,20 @@ pub(crate) fn list_up_to<'a>(names: impl IntoIterator<Item = &'a str>, limit: us
         Some(last) if quoted.is_empty() => last,
         Some(last) => format!("{} and {last}", quoted.join(", ")),
     }
+}
+
+/// The protocol that an unknown name most likely means.
+pub(crate) fn protocol<'c>(name: &str, catalog: &'c [Entry]) -> Option<&'c Entry> {
+    let name = name.to_lowercase();
+    let has_keyword = |entry: &&Entry| {
+        entry.is_named(&name)
+            || entry.vocabulary().keywords.iter().any(|word| is_same_name(word, &name))
+    };
+    catalog.iter().find(has_keyword).or_else(|| {
+        let names = Vec::from_iter(catalog.iter().map(|entry| entry.name));
+        let near = nearest(&name, names.iter().copied());
+        Entry::find(catalog, near.or_else(|| related(&name, &names))?)
+    })
 }
 
 #[cfg(test)]

@@ -4,11 +4,12 @@
 use rehearsal_sim::catalog::Entry;
 use serde_json::Value;
 
+use crate::path::{Path, Step};
 use crate::report::{Finding, Severity};
 use crate::schema::{alternatives, follow, forms_at, keys};
 use crate::schema_cursor::PartialSchemas;
 use crate::source::Site;
-use crate::tree::{Data, Path, Step, Tree};
+use crate::tree::{Data, Tree};
 use crate::{diagnose, toml_text};
 
 /// Limits the nesting of an example, which would be infinite for a recursive type.

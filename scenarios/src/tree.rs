@@ -2,19 +2,15 @@
 //! are merged.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use serde_json::{Number, Value};
 use toml::Spanned;
 use toml::de::{DeInteger, DeTable, DeValue};
 
-use crate::diagnose;
+use crate::path::{Path, Step};
 use crate::report::Finding;
 use crate::source::{Site, Sources};
-
-/// The maximum number of steps in a path. Trees are walked recursively, so their depth must be
-/// bounded.
-const MAX_PATH_STEPS: usize = 64;
+use crate::syntax;
 
 /// A TOML value with the source locations of the value and of its key.
 #[derive(Clone, Debug)]
@@ -31,86 +27,6 @@ pub(crate) enum Data {
     Scalar(Value),
     List(Vec<Tree>),
     Table(BTreeMap<String, Tree>),
-}
-
-/// One segment of a [`Path`]: a table key or a list index.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Step {
-    Key(String),
-    Index(usize),
-}
-
-/// The path from the root of a tree to one of its values, such as `fault[2].crash`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Path(pub(crate) Vec<Step>);
-
-impl Path {
-    pub(crate) fn of(key: &str) -> Path {
-        Path::default().key(key)
-    }
-
-    pub(crate) fn key(&self, key: &str) -> Path {
-        self.step(Step::Key(key.to_owned()))
-    }
-
-    pub(crate) fn item(&self, index: usize) -> Path {
-        self.step(Step::Index(index))
-    }
-
-    pub(crate) fn step(&self, step: Step) -> Path {
-        let mut path = self.clone();
-        path.0.push(step);
-        path
-    }
-
-    pub(crate) fn join(&self, rest: &Path) -> Path {
-        Path(self.0.iter().chain(&rest.0).cloned().collect())
-    }
-
-    pub(crate) fn is_prefix_of(&self, other: &Path) -> bool {
-        other.0.starts_with(&self.0)
-    }
-
-    pub(crate) fn split_last(&self) -> Option<(Path, &Step)> {
-        let (last, rest) = self.0.split_last()?;
-        Some((Path(rest.to_vec()), last))
-    }
-
-    /// Parses a path such as `a.b[2].c`, the form that `--set` and catalog entries use.
-    pub(crate) fn parse(text: &str) -> Option<Path> {
-        if text.matches(['.', '[']).count() >= MAX_PATH_STEPS {
-            return None;
-        }
-        let mut path = Path::default();
-        for part in text.split('.') {
-            let (name, mut indexes) = part.split_at(part.find('[').unwrap_or(part.len()));
-            let name = name.trim();
-            let plain = |c: char| c.is_alphanumeric() || c == '_' || c == '-';
-            if name.is_empty() || !name.chars().all(plain) {
-                return None;
-            }
-            path = path.key(name);
-            while !indexes.trim().is_empty() {
-                let (index, rest) = indexes.trim().strip_prefix('[')?.split_once(']')?;
-                path = path.item(index.trim().parse().ok()?);
-                indexes = rest;
-            }
-        }
-        Some(path)
-    }
-}
-
-impl fmt::Display for Path {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (at, step) in self.0.iter().enumerate() {
-            match step {
-                Step::Key(key) if at == 0 => f.write_str(key)?,
-                Step::Key(key) => write!(f, ".{key}")?,
-                Step::Index(index) => write!(f, "[{index}]")?,
-            }
-        }
-        Ok(())
-    }
 }
 
 impl Tree {
@@ -132,7 +48,7 @@ impl Tree {
             }
             Err(error) => {
                 let site = syntax_site(source, text, &error);
-                findings.push(diagnose::syntax(site, text, error.message()));
+                findings.push(syntax::error(site, text, error.message()));
                 None
             }
         }
@@ -321,7 +237,7 @@ fn value_tree(
 ) -> Option<Tree> {
     let site = Site::new(source, value.span());
     if has_unit(value.get_ref()) {
-        findings.push(diagnose::unquoted_quantity(site));
+        findings.push(syntax::unquoted_quantity(site));
         return None;
     }
     let data = match value.into_inner() {
@@ -330,7 +246,7 @@ fn value_tree(
         DeValue::Integer(integer) => match whole_number(&integer) {
             Some(number) => Data::Scalar(Value::Number(number)),
             None => {
-                findings.push(diagnose::integer_too_large(site));
+                findings.push(syntax::integer_too_large(site));
                 return None;
             }
         },
@@ -339,13 +255,13 @@ fn value_tree(
             match number {
                 Some(number) => Data::Scalar(Value::Number(number)),
                 None => {
-                    findings.push(diagnose::unsupported_number(site, float.as_str()));
+                    findings.push(syntax::unsupported_number(site, float.as_str()));
                     return None;
                 }
             }
         }
         DeValue::Datetime(_) => {
-            findings.push(diagnose::date(site));
+            findings.push(syntax::date(site));
             return None;
         }
         DeValue::Array(items) => Data::List(

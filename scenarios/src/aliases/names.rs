@@ -6,9 +6,10 @@ use rehearsal_sim::catalog::{Entry, RoleInfo};
 use rehearsal_sim::vocabulary::{Aliases, Vocabulary, is_same_name};
 use serde_json::Value;
 
+use crate::path::{Path, Step};
 use crate::report::Finding;
 use crate::schema_cursor::{Cursor, Schemas};
-use crate::tree::{Data, Path, Step, Tree};
+use crate::tree::{Data, Tree};
 
 /// Rewrites `tree`, and the paths of the keys that the command line or the matrix sets. Returns an
 /// error for each key that is set under two names.

@@ -14,10 +14,11 @@ use rehearsal_sim::plan::{Load, Plan};
 
 use crate::diagnose;
 use crate::files::Origin;
+use crate::path::Path;
 use crate::read::LoadContext;
 use crate::report::Finding;
 use crate::source::Sources;
-use crate::tree::{Path, Tree};
+use crate::tree::Tree;
 
 /// Replaces the file name in `workload.recorded` with the file's arrival times, and returns
 /// warnings and notes. `points` is the number of matrix points.

@@ -3,10 +3,10 @@
 use rehearsal_sim::time::{SimTime, Span};
 
 use crate::language::FAULT_KINDS;
+use crate::path::Path;
 use crate::report::{Finding, Subject};
 use crate::source::Site;
 use crate::suggest;
-use crate::tree::Path;
 
 pub(crate) fn fault_without_kind(site: Site) -> Finding {
     Finding::error(site, "missing fault type")

@@ -4,10 +4,10 @@ use std::fmt::Display;
 
 use rehearsal_sim::time::Span;
 
+use crate::path::Path;
 use crate::report::Finding;
-use crate::resolve::Cluster;
 use crate::source::Site;
-use crate::tree::{Path, Tree};
+use crate::tree::Tree;
 
 pub(crate) fn above_limit(site: Site, key: &Path, limit: &dyn Display) -> Finding {
     Finding::error(site, format!("`{key}` is too large; the limit is {limit}"))
@@ -36,19 +36,6 @@ pub(crate) fn total_above_limit(site: Site, total: f64, limit: f64, what: &str) 
         format!("the run would have about {total:.0} {what}; the limit is {limit}"),
     )
     .help("make them less frequent, or shorten `duration`")
-}
-
-pub(crate) fn not_in_cluster(
-    site: Site,
-    name: &str,
-    cluster: &Cluster,
-    size_varies: bool,
-) -> Finding {
-    let new = if size_varies { Finding::warning } else { Finding::error };
-    new(site, format!("unknown node `{name}`"))
-        .help_if(cluster.suggest(name).map(|near| format!("did you mean `{near}`?")))
-        .help(format!("this scenario has nodes {}", cluster.summary()))
-        .help(format!("name an existing node, or increase `cluster.{}`", cluster.roles[0].plural))
 }
 
 pub(crate) fn exceeds_cluster(

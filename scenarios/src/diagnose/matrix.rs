@@ -1,13 +1,10 @@
 //! Diagnostics for `[matrix]`, `--matrix` and `--point`.
 
 use super::serde_errors;
-use crate::matrix::Point;
+use crate::path::Path;
 use crate::report::Finding;
 use crate::source::Site;
-use crate::tree::{Path, Tree};
-
-/// The maximum number of matrix points that an error lists.
-const MAX_LISTED_POINTS: usize = 12;
+use crate::tree::Tree;
 
 pub(crate) fn axis_without_list(tree: &Tree) -> Finding {
     let found = serde_errors::describe(tree);
@@ -89,32 +86,6 @@ pub(crate) fn set_matrix(site: Site) -> Finding {
 pub(crate) fn set_axis(site: Site, path: &Path, axis: &str) -> Finding {
     Finding::error(site, format!("cannot override `{path}` because it is a matrix axis"))
         .help(format!("use --matrix {axis}=... to restrict the axis to this value"))
-}
-
-/// The error for loading a single plan from a matrix scenario without `--point`.
-pub(crate) fn matrix_without_point(site: Site, points: &[Point]) -> Finding {
-    let count = points.len();
-    let what = match count {
-        1 => "this scenario has a matrix of 1 point: select it with --point 1".to_owned(),
-        _ => format!("this scenario has a matrix of {count} points: select one with --point"),
-    };
-    let mut finding = Finding::error(site, what);
-    for point in points.iter().take(MAX_LISTED_POINTS) {
-        finding = finding.help(format!("--point {} is {}", point.number, point.label()));
-    }
-    if count > MAX_LISTED_POINTS {
-        finding = finding.help(format!("... and so on, up to --point {count}"));
-    }
-    finding.help("`rehearsal run` without --point runs them all, and reports them on one page")
-}
-
-/// Adds the first affected matrix point to a diagnostic that applies to only some points.
-pub(crate) fn at_point(finding: Finding, first: &Point, points: usize) -> Finding {
-    let more = match points {
-        1 => String::new(),
-        _ => format!(" and {} more", points - 1),
-    };
-    finding.help(format!("this occurs at point {}{more}: {}", first.number, first.label()))
 }
 
 pub(crate) fn no_such_point(site: Site, points: u32) -> Finding {

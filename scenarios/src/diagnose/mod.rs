@@ -11,7 +11,6 @@ mod matrix;
 mod names;
 mod network;
 mod serde_errors;
-mod unsupported;
 mod validation;
 mod workload;
 
@@ -23,7 +22,6 @@ pub(crate) use matrix::*;
 pub(crate) use names::*;
 pub(crate) use network::*;
 pub(crate) use serde_errors::{deserialize_error, table_label, unknown_key, wrong_value};
-pub(crate) use unsupported::unsupported;
 pub(crate) use validation::*;
 pub(crate) use workload::*;
 
@@ -32,11 +30,11 @@ use rehearsal_sim::catalog::{Entry, RoleInfo};
 use rehearsal_sim::protocol::ConfigDiagnostic;
 use rehearsal_sim::time::Span;
 
+use crate::path::Path;
 use crate::report::{Finding, Subject};
-use crate::resolve::Cluster;
 use crate::source::Site;
 use crate::suggest;
-use crate::tree::{Data, Path, Tree};
+use crate::tree::{Data, Tree};
 
 // Diagnostics for top-level keys.
 
@@ -67,7 +65,7 @@ pub(crate) fn list_of_tables_expected(tree: &Tree, path: &Path) -> Finding {
 }
 
 pub(crate) fn unknown_protocol(site: Site, name: &str, catalog: &[Entry]) -> Finding {
-    let near = crate::hints::protocol(name, catalog);
+    let near = suggest::protocol(name, catalog);
     Finding::error(site, format!("unknown protocol \"{name}\""))
         .help_if(near.map(|near| format!("did you mean \"{}\"?", near.name)))
         .help(available_protocols(catalog))
@@ -146,19 +144,6 @@ pub(crate) fn invalid_node_count(site: Site, found: &str) -> Finding {
 pub(crate) fn empty_role(site: Site, plural: &str) -> Finding {
     Finding::error(site, format!("this cluster has no {plural}"))
         .help(format!("set `{plural}` in [cluster], or name other nodes"))
-}
-
-pub(crate) fn unknown_node(site: Site, name: &str, cluster: &Cluster) -> Finding {
-    let roles: Vec<&str> = cluster.roles.iter().map(|role| role.plural).collect();
-    Finding::error(site, format!("unknown node `{name}`"))
-        .about(Subject::Other)
-        .label("not in the cluster")
-        .help_if(cluster.suggest(name).map(|near| format!("did you mean `{near}`?")))
-        .help(format!(
-            "this scenario has nodes {}; select all nodes of a role with {}",
-            cluster.summary(),
-            suggest::list(roles)
-        ))
 }
 
 pub(crate) fn misplaced_node_parameter(
@@ -255,16 +240,6 @@ pub(crate) fn rate_out_of_range(site: Site, is_zero: bool) -> Finding {
 
 pub(crate) fn zero_users(site: Site) -> Finding {
     Finding::error(site, "`users` cannot be zero").help("use at least 1")
-}
-
-pub(crate) fn no_callable_nodes(site: Site, cluster: &Cluster) -> Finding {
-    let callable: Vec<&str> =
-        cluster.roles.iter().filter(|role| role.takes_calls).map(|role| role.plural).collect();
-    let finding = Finding::error(site, "no node in the cluster accepts operations");
-    match callable.first() {
-        Some(plural) => finding.help(format!("set {plural} = 1 or more in [cluster]")),
-        None => finding.help("this protocol accepts no operations: remove [workload]"),
-    }
 }
 
 pub(crate) fn no_operations(site: Site, protocol: &str) -> Finding {

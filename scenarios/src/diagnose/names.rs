@@ -51,7 +51,7 @@ fn demos_and_exercises(
     is_named: &dyn Fn(&str) -> bool,
     is_topic: bool,
 ) -> Finding {
-    use crate::exercise;
+    use crate::exercise_files;
     use crate::gallery::{BUILT_IN, Gallery};
 
     let gallery = Gallery::read(BUILT_IN).expect("the built-in gallery is valid");
@@ -73,7 +73,7 @@ fn demos_and_exercises(
             "`{name}` is a topic of the demos; `rehearsal list demos {name}` lists them"
         ));
     }
-    error.help_if(exercise::names().find(|one| is_named(one)).map(|name| {
+    error.help_if(exercise_files::names().find(|one| is_named(one)).map(|name| {
         format!("`{name}` is an exercise; `rehearsal exercise {name}` writes its handout")
     }))
 }

@@ -3,8 +3,8 @@
 use rehearsal_sim::plan::Connections;
 use rehearsal_sim::time::Span;
 
+use crate::places;
 use crate::report::Finding;
-use crate::round_trips::{self, RoundTrips};
 use crate::source::Site;
 use crate::suggest;
 
@@ -102,7 +102,7 @@ pub(crate) fn no_route(site: Site, from: &str, to: &str) -> Finding {
 }
 
 fn bundled_table_help(places: &[&str]) -> Option<String> {
-    let table = round_trips::bundled_with(places)?;
+    let table = places::bundled_with(places)?;
     Some(format!("for published round-trip times, set topology.round_trips = \"{table}\""))
 }
 
@@ -111,7 +111,7 @@ pub(crate) fn spread_without_places(site: Site) -> Finding {
 }
 
 pub(crate) fn invalid_round_trips(site: Site) -> Finding {
-    let tables = suggest::list(round_trips::BUNDLED.map(|(name, _)| name));
+    let tables = suggest::list(places::BUNDLED.map(|(name, _)| name));
     Finding::error(site, "this is not a table of round-trip times")
         .help(format!("the bundled tables are {tables}"))
         .help_if(cfg!(feature = "full").then(|| "or name a CSV file, like \"rtt.csv\"".to_owned()))
@@ -123,11 +123,12 @@ pub(crate) fn invalid_round_trip(site: Site, text: &str) -> Finding {
         .help("write a duration of at most an hour, like 70ms")
 }
 
-pub(crate) fn unknown_region(site: Site, name: &str, table: &RoundTrips) -> Finding {
-    let near = || Some(format!("did you mean `{}`?", suggest::nearest(name, table.regions())?));
+pub(crate) fn unknown_region(site: Site, name: &str, regions: &[&str]) -> Finding {
+    let near =
+        || Some(format!("did you mean `{}`?", suggest::nearest(name, regions.iter().copied())?));
     Finding::error(site, format!("`round_trips` has no place `{name}`"))
         .help_if(bundled_table_help(&[name]).or_else(near))
-        .help(format!("it has {}", suggest::list_up_to(table.regions(), 20)))
+        .help(format!("it has {}", suggest::list_up_to(regions.iter().copied(), 20)))
         .help("connect any other place with a [[topology.link]]")
 }
 

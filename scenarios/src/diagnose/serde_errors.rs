@@ -9,10 +9,11 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use crate::data_units::Size;
+use crate::path::{Path, Step};
 use crate::report::{Finding, Subject};
-use crate::tree::{Data, Path, Step, Tree};
+use crate::tree::{Data, Tree};
 use crate::values::Rate;
-use crate::{distribution_files, language, properties, suggest};
+use crate::{language, placeholder, suggest};
 
 const NEGATIVE: &str =
     "a duration cannot be negative; to disable a timeout, make it longer than the run";
@@ -32,8 +33,8 @@ pub(crate) fn deserialize_error(tree: &Tree, at: &Path, message: &str, known: &[
                 _ => at.clone(),
             };
             candidates.extend(known);
-            if candidates.contains(&distribution_files::INLINE) {
-                candidates.push(distribution_files::FILE);
+            if candidates.contains(&language::INLINE) {
+                candidates.push(language::FILE);
             }
             unknown_key(tree, &table, name, &candidates)
         }
@@ -89,7 +90,7 @@ pub(crate) fn unknown_key(tree: &Tree, table: &Path, key: &str, candidates: &[&s
     };
     let value = tree.at(&table.key(key)).and_then(Tree::as_str);
     let finding =
-        finding.help_if(value.filter(|value| properties::is_placeholder(value)).map(|name| {
+        finding.help_if(value.filter(|value| placeholder::is_placeholder(value)).map(|name| {
             format!(
                 "`{name}` stands for your value, which is not printed because it could be a secret"
             )

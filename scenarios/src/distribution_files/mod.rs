@@ -11,18 +11,16 @@ use std::collections::BTreeMap;
 use rehearsal_sim::catalog::Entry;
 use serde_json::{Value, json};
 
+use crate::language::{FILE, INLINE};
+use crate::path::{Path, Step};
 use crate::properties::Expander;
 use crate::report::Finding;
 use crate::schema::forms_at;
 use crate::schema_cursor::PartialSchemas;
 use crate::source::Site;
 use crate::toml_text;
-use crate::tree::{Data, Path, Step, Tree};
+use crate::tree::{Data, Tree};
 
-/// The key that names the file.
-pub(crate) const FILE: &str = "file";
-/// The name of an inline form that only distributions of durations have.
-pub(crate) const INLINE: &str = "empirical";
 /// A string with one of these endings is taken for a file name that lacks its table.
 const EXTENSIONS: [&str; 6] = [".csv", ".tsv", ".txt", ".prom", ".hgrm", ".log"];
 

@@ -11,6 +11,8 @@ use serde_json::Value;
 
 pub use self::answer::{Allowed, answers, quantity};
 pub use self::answer_file::Answers;
+use crate::exercise_files::FILES;
+pub use crate::exercise_files::names;
 use crate::load::Loaded;
 
 /// A list of graded tasks.
@@ -61,39 +63,6 @@ pub enum Kind {
     Tune(BTreeMap<String, Allowed>),
     /// A node program that makes the scenario pass.
     Program,
-}
-
-macro_rules! bundled {
-    ($($name:literal),*) => {
-        &[$(($name, include_str!(concat!("../../exercises/", $name)))),*]
-    };
-}
-
-/// The bundled exercises and their starter programs.
-const FILES: &[(&str, &str)] = bundled![
-    "paxos.toml",
-    "raft.toml",
-    "load-balancing.toml",
-    "checkpoint-recovery.toml",
-    "kafka.toml",
-    "quorums.toml",
-    "broadcast-lab.toml",
-    "broadcast_starter.go",
-    "broadcast_starter.js",
-    "broadcast_starter.py",
-    "register-lab.toml",
-    "register_starter.go",
-    "register_starter.js",
-    "register_starter.py",
-    "raft-lab.toml",
-    "raft_starter.go",
-    "raft_starter.js",
-    "raft_starter.py"
-];
-
-/// The names of the bundled exercises.
-pub fn names() -> impl Iterator<Item = &'static str> {
-    FILES.iter().filter_map(|(file, _)| file.strip_suffix(".toml"))
 }
 
 /// The starter program of a bundled lab, in the language with this file extension.

@@ -9,11 +9,12 @@ use serde_json::Value;
 
 use super::{Allowed, Exercise, FILES, Kind, Task, names};
 use crate::load::{Loaded, Request, load, load_text};
+use crate::path::Path;
 use crate::read::LoadContext;
 use crate::report::{Finding, Report};
 use crate::source::Sources;
 use crate::text::{self, MAX_SOURCE_BYTES};
-use crate::tree::{Path, Tree};
+use crate::tree::Tree;
 use crate::{library, suggest, toml_text, validation};
 
 #[derive(Deserialize)]

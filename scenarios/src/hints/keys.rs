@@ -6,8 +6,9 @@ use serde_json::Value;
 
 use super::{guesses, values};
 use crate::language::{FATAL_KINDS, FAULT_KINDS, SECTIONS};
+use crate::path::{Path, Step};
 use crate::schema_cursor::Schemas;
-use crate::tree::{Path, Step, Tree};
+use crate::tree::Tree;
 use crate::{suggest, toml_text};
 
 pub(super) enum Suggestion {
@@ -48,7 +49,7 @@ impl KeyFinder<'_> {
         }
         let settings = || {
             let is_settings = guesses::SETTINGS.contains(&key)
-                || super::protocol(key, std::slice::from_ref(self.entry)).is_some();
+                || suggest::protocol(key, std::slice::from_ref(self.entry)).is_some();
             (table.0.is_empty() && value.is_object() && is_settings)
                 .then(|| Path::of(self.entry.name))
         };

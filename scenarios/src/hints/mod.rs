@@ -8,35 +8,23 @@ mod keys;
 mod values;
 
 use rehearsal_sim::catalog::Entry;
-use rehearsal_sim::vocabulary::is_same_name;
 use serde_json::Value;
 
 use self::keys::{KeyFinder, Suggestion};
+use crate::assign;
 use crate::matrix::Matrix;
+use crate::path::{Path, Step};
+use crate::placeholder;
 use crate::read::LoadContext;
 use crate::report::{Finding, Subject};
 use crate::schema_cursor::{ALIAS, Schemas};
-use crate::tree::{Data, Path, Step, Tree};
-use crate::{aliases, diagnose, overrides, properties, resolve, suggest, toml_text};
+use crate::tree::{Data, Tree};
+use crate::{aliases, diagnose, resolve, suggest, toml_text};
 
 /// The maximum number of times that the corrected copy is checked.
 const MAX_ROUNDS: usize = 4;
 /// The maximum number of errors that get a hint in one round. Fewer are displayed.
 const MAX_ERRORS: usize = 50;
-
-/// The protocol that an unknown name most likely means.
-pub(crate) fn protocol<'c>(name: &str, catalog: &'c [Entry]) -> Option<&'c Entry> {
-    let name = name.to_lowercase();
-    let has_keyword = |entry: &&Entry| {
-        entry.is_named(&name)
-            || entry.vocabulary().keywords.iter().any(|word| is_same_name(word, &name))
-    };
-    catalog.iter().find(has_keyword).or_else(|| {
-        let names = Vec::from_iter(catalog.iter().map(|entry| entry.name));
-        let near = suggest::nearest(&name, names.iter().copied());
-        Entry::find(catalog, near.or_else(|| suggest::related(&name, &names))?)
-    })
-}
 
 /// Adds hints to the errors of `tree`, and the errors that they hid. `base` is the scenario without
 /// the settings of its matrix point.
@@ -49,7 +37,8 @@ pub(crate) fn add(
 ) {
     let Some(written) = tree.get("protocol") else { return };
     let name = written.as_str().unwrap_or_default();
-    let Some(entry) = Entry::find(catalog, name).or_else(|| protocol(name, catalog)) else {
+    let Some(entry) = Entry::find(catalog, name).or_else(|| suggest::protocol(name, catalog))
+    else {
         return;
     };
     let mut copy = tree.clone();
@@ -105,7 +94,7 @@ impl Corrector<'_> {
                 (0..=path.0.len()).all(|length| {
                     let parent = Path(path.0[..length].to_vec());
                     !self.schemas.at(&parent).is_product_table()
-                        && self.tree.at(&parent.key(crate::distribution_files::FILE)).is_none()
+                        && self.tree.at(&parent.key(crate::language::FILE)).is_none()
                 })
             }
             subject => subject.is_some(),
@@ -151,7 +140,7 @@ impl Corrector<'_> {
     fn correct_key(&mut self, error: &mut Finding, path: &Path, accepted: &[String]) -> Option<()> {
         let (table, Step::Key(key)) = path.split_last()? else { return None };
         let written = self.tree.at(path)?.clone();
-        let is_redacted = written.as_str().is_some_and(properties::is_placeholder);
+        let is_redacted = written.as_str().is_some_and(placeholder::is_placeholder);
         if is_redacted || self.schemas.at(&table).is_product_table() {
             return None;
         }
@@ -257,7 +246,7 @@ fn located(value: &Value, like: &Tree) -> Tree {
 /// Sets a value, unless its path leads through something other than tables and existing items.
 fn put(tree: &mut Tree, path: &Path, value: Tree) {
     let site = value.key.clone();
-    _ = overrides::put(tree, path, value, &site);
+    _ = assign::put(tree, path, value, &site);
 }
 
 fn remove(tree: &mut Tree, table: &Path, key: &str) -> Option<Tree> {

@@ -388,8 +388,8 @@ pub(crate) struct OneWay {
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct OnTable {
-    /// Triggers when a node emits an event of this type: `event = "VoteGranted"`. The protocol's
-    /// page lists the types.
+    /// Triggers when a node emits an event of this type: `event = "VoteGranted"`.
+    /// `rehearsal list protocols` shows the types.
     pub(crate) event: Option<String>,
     /// Triggers when a message of this type is sent to another node: `message = "AppendEntries"`.
     pub(crate) message: Option<String>,

@@ -1,4 +1,4 @@
-//! The serde types of a scenario file. The schema and `docs/reference/scenario-reference.md` are
+//! The serde types of a scenario file. The schema and `docs/reference/scenario/` are
 //! generated from their doc comments.
 //!
 //! Keys that may be omitted are `Option`s, so that diagnostics can distinguish an omitted key from
@@ -8,6 +8,7 @@
 
 mod clock;
 mod disk;
+mod exhaustive;
 mod expect;
 mod fault;
 mod narration;
@@ -26,6 +27,7 @@ use serde::Deserialize;
 
 pub(crate) use clock::ClockTable;
 pub(crate) use disk::{DiskTable, LimitsTable, SupervisorTable};
+pub(crate) use exhaustive::ExhaustiveTable;
 pub(crate) use expect::ExpectTable;
 pub(crate) use fault::{
     BitRot, ClogEnds, DiskSlow, ENDPOINT_KEYS, FATAL_KINDS, FAULT_KINDS, FaultTable, INSTANT_KINDS,
@@ -45,8 +47,13 @@ pub(crate) use workload::{
     SpikeTable, WorkloadTable,
 };
 
-use crate::tree::{Path, Step};
+use crate::path::{Path, Step};
 use crate::values::Names;
+
+/// The key that names the file of a distribution.
+pub(crate) const FILE: &str = "file";
+/// The name of an inline form that only distributions of durations have.
+pub(crate) const INLINE: &str = "empirical";
 
 /// The top-level tables and arrays of tables, excluding protocol tables.
 pub(crate) const SECTIONS: [&str; 19] = [
@@ -125,7 +132,7 @@ pub(crate) fn example_of(table: &Path, key: &str) -> Option<&'static str> {
         "step" => "step = \"5ms\"",
         "up" => "up = \"1s\"",
         "down" => "down = \"200ms\"",
-        "timer" => "timer = \"...\", with a timer type from the protocol's page",
+        "timer" => "timer = \"...\", with a timer type from `rehearsal list protocols`",
         "by" if table.0.last() == Some(&Step::Key("clock_drift".to_owned())) => "by = \"500ppm\"",
         "by" => "by = \"-5s\"",
         _ => return None,

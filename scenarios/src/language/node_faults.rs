@@ -72,7 +72,7 @@ pub(crate) struct ClockDrift {
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Fire {
-    /// Timer type. The protocol's page lists the types.
+    /// Timer type. `rehearsal list protocols` shows the types.
     pub(crate) timer: String,
     /// Target nodes.
     pub(crate) nodes: Names,

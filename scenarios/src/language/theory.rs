@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::validation::Formula;
+use crate::formula::Formula;
 
 /// Theoretical latency curves, plotted over the measurements of a matrix run. Each is a formula in
 /// `x`, the axis value as a plain number (`"50/s"` is 50, and durations are in nanoseconds). The

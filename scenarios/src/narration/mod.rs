@@ -4,11 +4,11 @@ mod condition;
 mod read;
 mod search;
 
-use rehearsal_sim::record::{Glossary, NarratedStep, Narration, Record, RowKind, StageOptions};
+use rehearsal_sim::catalog::Entry;
+use rehearsal_sim::record::{NarratedStep, Narration, Record, RowKind, StageOptions};
 
 use self::condition::Condition;
 pub(crate) use self::read::read;
-use crate::load::Loaded;
 
 /// The top-level keys that only narrate. Generated scenarios omit them.
 pub(crate) const KEYS: [&str; 2] = ["step", "stage"];
@@ -45,34 +45,23 @@ struct Event {
     words: String,
 }
 
-#[doc(hidden)]
-impl Loaded {
-    /// The scenario's description and planted bugs. Not a stable API.
-    pub fn introduction(&self) -> Narration {
-        let known = (self.entry.bugs)();
-        let bugs = self.plan.bugs.iter().filter_map(|index| known.get(*index));
-        Narration {
-            description: description(&self.text),
-            bugs: bugs.map(|bug| (bug.slug.to_owned(), bug.sentence.to_owned())).collect(),
-            ..Narration::default()
-        }
+impl Script {
+    pub(crate) fn text(&self) -> String {
+        crate::toml_text::document(&self.tables)
     }
 
-    /// The `[stage]` and `[[step]]` tables, to append to [`Loaded::standalone_text`]. Not a stable
-    /// API.
-    pub fn narration_text(&self) -> String {
-        crate::toml_text::document(&self.script.tables)
-    }
-
-    /// Adds the narration to a run of this scenario, for its report. Returns a warning for each
-    /// step that did not occur, and for each stage field that no node has. Not a stable API.
-    pub fn narrate(&self, record: &mut Record) -> Vec<String> {
-        let mut narration = Narration { stage: self.script.stage.clone(), ..self.introduction() };
-        narration.glossary = self.glossary();
+    /// Adds the stage and the steps of a run to its narration, and returns the warnings.
+    pub(crate) fn locate(
+        &self,
+        narration: &mut Narration,
+        record: &Record,
+        entry: &Entry,
+    ) -> Vec<String> {
+        narration.stage = self.stage.clone();
         let mut warnings = Vec::new();
         if !record.trace.is_empty() {
-            narration.steps = search::locate(&self.script.steps, record, self.entry.vocabulary());
-            let reached = mark_unreached(&self.script.steps, &mut narration.steps, record);
+            narration.steps = search::locate(&self.steps, record, entry.vocabulary());
+            let reached = mark_unreached(&self.steps, &mut narration.steps, record);
             for (number, step) in (1..).zip(&narration.steps[..reached]) {
                 let missing = step.missing.iter();
                 warnings.extend(missing.map(|why| format!("step {number} did not occur: {why}")));
@@ -83,14 +72,7 @@ impl Loaded {
             let unknown = narration.stage.fields.iter().filter(|field| !has_field(record, field));
             warnings.extend(unknown.map(|field| format!("stage.fields: no node has {field:?}")));
         }
-        record.trace.set_narration(narration);
         warnings
-    }
-
-    fn glossary(&self) -> Glossary {
-        let invariants = (self.entry.invariants)().into_iter().map(|one| (one.name, one.sentence));
-        let progress = ("progress", "work keeps completing once the faults have ended");
-        Glossary::new(&self.entry.vocabulary(), &Vec::from_iter(invariants.chain([progress])))
     }
 }
 
@@ -123,7 +105,7 @@ fn has_field(record: &Record, name: &str) -> bool {
 }
 
 /// The paragraphs of a file's leading comment. An indented line or a list item starts a paragraph.
-fn description(text: &str) -> Vec<String> {
+pub(crate) fn description(text: &str) -> Vec<String> {
     let lines = text.trim_start_matches('\u{feff}').lines().map(str::trim_start);
     // Lines such as `#:schema` are directives for tools.
     let lines = lines.skip_while(|line| line.is_empty() || line.starts_with("#:"));

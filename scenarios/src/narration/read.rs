@@ -11,11 +11,11 @@ use super::condition::Condition;
 use super::search::{PROCESS, PROCESS_STATES, WORKLOAD, WORKLOAD_FIELDS};
 use super::{Event, KEYS, Script, Step};
 use crate::language::{EventTable, StageTable, StepTable, VIEWS};
+use crate::path::Path;
 use crate::read::LoadContext;
 use crate::report::Finding;
 use crate::resolve::{items, with_paths};
 use crate::suggest::nearest;
-use crate::tree::Path;
 use crate::values::Names;
 
 /// The longest caption or question that fits the stage in large type, in characters.

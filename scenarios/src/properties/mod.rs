@@ -21,13 +21,13 @@ use rehearsal_sim::simulation::Digest;
 use serde_json::{Value, json};
 
 pub use self::redact::Redactor;
-pub(crate) use self::redact::is_placeholder;
 use crate::files::{self, Origin};
+use crate::path::Path;
 use crate::report::Finding;
 use crate::schema::alternatives;
 use crate::source::{Site, Sources};
 use crate::text::{self, MAX_SOURCE_BYTES};
-use crate::tree::{Data, Path, Tree};
+use crate::tree::{Data, Tree};
 use crate::{diagnose, suggest};
 
 /// The schema keyword that lists the product's settings that are not modelled. A trailing `*`

@@ -10,10 +10,9 @@ use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use super::{FILES, KEYWORD, YAML, field, is_unmodelled, modelled, secret};
+use crate::placeholder::{PLACEHOLDER, is_placeholder};
 use crate::schema::{alternatives, of_config};
 use crate::{matrix, suggest};
-
-const PLACEHOLDER: &str = "hidden-";
 
 /// Redacts the scenario files and arguments of one command. Equal values get equal placeholders and
 /// distinct values get distinct ones, so a matrix keeps its points. Not a stable API.
@@ -228,11 +227,6 @@ impl<'a> Redactor<'a> {
             [] => false,
         }
     }
-}
-
-/// Whether `value` is the placeholder of a redacted value.
-pub(crate) fn is_placeholder(value: &str) -> bool {
-    value.strip_prefix(PLACEHOLDER).is_some_and(|number| number.parse::<u16>().is_ok())
 }
 
 /// Cuts off a secret that follows its name after a colon or a space instead of `=`.

@@ -6,11 +6,13 @@ use rehearsal_sim::time::{Span, SpanRange};
 use serde_json::Value;
 
 use super::Cluster;
+use super::node_errors;
 use crate::diagnose;
+use crate::path::Path;
 use crate::read::LoadContext;
 use crate::report::{Finding, Severity};
 use crate::schema::follow;
-use crate::tree::{Data, Path, Tree};
+use crate::tree::{Data, Tree};
 
 /// The longest duration in a protocol's table. Added to any instant of a run, it still fits in 64
 /// bits.
@@ -65,7 +67,7 @@ impl<'a> Checker<'a> {
         let cluster = self.cluster?;
         if schema["x-node"] == true {
             let name = tree.as_str().filter(|name| cluster.node(name).is_none())?;
-            return Some(diagnose::not_in_cluster(
+            return Some(node_errors::not_in_cluster(
                 tree.site.clone(),
                 name,
                 cluster,

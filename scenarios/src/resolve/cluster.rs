@@ -5,10 +5,12 @@ use rehearsal_sim::plan::{ErasedConfig, PlannedNode, Target};
 use rehearsal_sim::protocol::NodeId;
 use serde_json::Value;
 
+use super::node_errors;
 use super::{groups, topology};
 use crate::diagnose;
+use crate::path::Path;
 use crate::read::LoadContext;
-use crate::tree::{Data, Path, Tree};
+use crate::tree::{Data, Tree};
 use crate::values::Names;
 
 /// The maximum cluster size. A larger count is probably a typo.
@@ -238,7 +240,7 @@ impl Cluster {
             });
         let spread =
             Path::of("topology").is_prefix_of(at).then(|| diagnose::SPREAD_HELP.to_owned());
-        ctx.report(diagnose::unknown_node(ctx.site(at), name, self).help_if(dynamic.or(spread)));
+        ctx.report(node_errors::unknown_node(ctx.site(at), name, self).help_if(dynamic.or(spread)));
         None
     }
 

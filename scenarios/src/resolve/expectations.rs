@@ -11,8 +11,9 @@ use rehearsal_sim::time::Span;
 use serde_json::Value;
 
 use crate::language::ExpectTable;
+use crate::path::Path;
 use crate::read::{LoadContext, deserialize};
-use crate::tree::{Path, Tree};
+use crate::tree::Tree;
 use crate::{diagnose, durations, toml_text};
 
 /// The properties that are available for every protocol.
@@ -284,7 +285,7 @@ fn metric(
         name.split_once(&own).is_some_and(|(of, rest)| known.contains(&&*format!("{of}{rest}")))
     };
     let topology = ctx.tree.get("topology");
-    let place = places::place_of(name).zip(topology.map(super::place_names));
+    let place = places::place_of(name).zip(topology.map(crate::places::place_names));
     if let Some((place, all)) = &place {
         let all = Vec::from_iter(all.keys().map(|name| (*name).to_owned()));
         super::topology::place(ctx, place, &at, &all)?;

@@ -6,9 +6,10 @@ use rehearsal_sim::protocol::NodeId;
 
 use super::cluster::{Cluster, MAX_NODES};
 use crate::diagnose;
+use crate::path::Path;
 use crate::read::LoadContext;
 use crate::report::Finding;
-use crate::tree::{Path, Tree};
+use crate::tree::Tree;
 
 /// Reads the protocol's settings ahead of their turn. Their errors are reported when the table
 /// itself is read.

@@ -7,6 +7,7 @@ mod expectations;
 mod faults;
 mod groups;
 mod network;
+mod node_errors;
 mod node_params;
 mod nodes;
 mod pattern;
@@ -17,6 +18,7 @@ mod supervisor;
 mod timeline;
 mod topology;
 mod totals;
+mod unsupported;
 pub(crate) mod unused;
 mod workload;
 mod wrapper;
@@ -31,14 +33,14 @@ use rehearsal_sim::simulation::PlanCache;
 use rehearsal_sim::time::{SimTime, Span};
 
 use crate::diagnose;
-use crate::language::{RootTable, SECTIONS};
+use crate::language::{ExhaustiveTable, RootTable, SECTIONS};
+use crate::path::Path;
 use crate::read::{DeserializeError, LoadContext};
-use crate::tree::{Path, Tree};
+use crate::tree::Tree;
 use crate::values::Names;
 
 pub(crate) use cluster::{Cluster, dynamic_target_name, with_paths};
 pub(crate) use requirements::warn_if_unmet;
-pub(crate) use topology::place_names;
 
 const MAX_DURATION: Span = Span::secs(10 * 365 * 24 * 3600);
 
@@ -90,7 +92,7 @@ pub(crate) fn plan(
     let bugs = entry
         .zip(top.as_ref())
         .and_then(|(entry, top)| bugs(ctx, entry, top.bug.as_ref(), &Path::of("bug")));
-    ctx.read::<crate::exhaustive::ExhaustiveTable>(&Path::of("exhaustive"))?;
+    ctx.read::<ExhaustiveTable>(&Path::of("exhaustive"))?;
     let (top, entry, common) = (top?, entry?, common?);
     own?;
     let mut plan = Plan {
@@ -256,7 +258,7 @@ fn read_config(
     ctx.parse_collecting_errors(path, table, &[], |table| {
         (entry.configure)(table).map_err(|error| DeserializeError {
             path: Path::parse(&error.path).unwrap_or_default(),
-            message: diagnose::unsupported(entry, &error.message).unwrap_or(error.message),
+            message: unsupported::explain(entry, &error.message).unwrap_or(error.message),
         })
     })
     .filter(|_| is_valid)

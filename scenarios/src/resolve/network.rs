@@ -15,8 +15,9 @@ use super::topology;
 use crate::data_units::{Bandwidth, Size};
 use crate::diagnose;
 use crate::language::{LinkTable, NetworkTable, SharingName};
+use crate::path::Path;
 use crate::read::LoadContext;
-use crate::tree::{Path, Tree};
+use crate::tree::Tree;
 use crate::values::Names;
 
 pub(super) fn network(

@@ -8,8 +8,9 @@ use rehearsal_sim::time::Span;
 use super::cluster::Cluster;
 use super::{bounds, read_config};
 use crate::diagnose;
+use crate::path::Path;
 use crate::read::LoadContext;
-use crate::tree::{Path, Tree};
+use crate::tree::Tree;
 
 /// The cluster-wide protocol parameters, and the context for validating them.
 pub(super) struct Common<'c> {

@@ -11,10 +11,12 @@ use rehearsal_sim::time::Span;
 use super::bugs;
 use super::checked_distribution;
 use super::cluster::Cluster;
+use super::node_errors;
 use crate::diagnose;
 use crate::language::{ClockTable, DiskTable, MAX_CORES, NODE_KEYS, NodeTable, ProcessorTable};
+use crate::path::Path;
 use crate::read::LoadContext;
-use crate::tree::{Path, Tree};
+use crate::tree::Tree;
 
 /// The processor, clock and disk settings of nodes that do not override them.
 pub(super) struct Common {
@@ -82,7 +84,7 @@ pub(super) fn apply_overrides(
     for name in tree.at(&path).and_then(|tree| tree.table()).into_iter().flat_map(|t| t.keys()) {
         let at = path.key(name);
         let Some(id) = cluster.node(name) else {
-            ctx.report(diagnose::unknown_node(ctx.key_site(&at), name, cluster));
+            ctx.report(node_errors::unknown_node(ctx.key_site(&at), name, cluster));
             complete = None;
             continue;
         };

@@ -5,8 +5,8 @@ use rehearsal_sim::time::Span;
 
 use crate::diagnose;
 use crate::language::{Arrivals, BurstPhase, DailyTable, PatternTable, PointTable, SpikeTable};
+use crate::path::Path;
 use crate::read::LoadContext;
-use crate::tree::Path;
 use crate::values::Rate;
 
 /// The highest arrival rate, one per nanosecond, in the unit of [`Frequency`].

@@ -5,11 +5,12 @@ use std::collections::BTreeSet;
 use rehearsal_sim::distribution::Distribution;
 use rehearsal_sim::plan::{Network, PlaceLink};
 
-use super::place_names;
 use crate::diagnose;
+use crate::path::Path;
+use crate::places::is_same_region;
+use crate::places::place_names;
 use crate::read::LoadContext;
-use crate::round_trips::{KEY, RoundTrips, is_same_region};
-use crate::tree::Path;
+use crate::round_trips::{KEY, RoundTrips};
 
 /// Adds a link for each pair of places that has no `[[topology.link]]`. It has the settings of
 /// `network`, except for the latency.
@@ -28,7 +29,11 @@ pub(super) fn connect(
         } else if table.has(name) {
             regions.push((index, name));
         } else if !written.iter().any(|(from, to)| *from == index || *to == index) {
-            ctx.report(diagnose::unknown_region(site.clone(), name, table));
+            ctx.report(diagnose::unknown_region(
+                site.clone(),
+                name,
+                &Vec::from_iter(table.regions()),
+            ));
             return None;
         }
     }

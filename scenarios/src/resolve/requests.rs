@@ -6,11 +6,12 @@ use rehearsal_sim::plan::{Load, TimedRequest, Workload};
 use rehearsal_sim::time::{SimTime, Span};
 
 use super::cluster::Cluster;
+use super::node_errors;
 use crate::diagnose;
 use crate::language::RequestTable;
+use crate::path::Path;
 use crate::read::LoadContext;
 use crate::report::Finding;
-use crate::tree::Path;
 
 /// Returns the valid requests, and reports the others.
 pub(super) fn requests(
@@ -28,7 +29,7 @@ pub(super) fn requests(
             return None;
         }
         if clients.is_empty() {
-            ctx.report(diagnose::no_callable_nodes(ctx.site(path), cluster));
+            ctx.report(node_errors::no_callable_nodes(ctx.site(path), cluster));
             return None;
         }
         if table.at >= duration {

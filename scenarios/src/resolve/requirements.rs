@@ -19,10 +19,11 @@ use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::time::Span;
 use serde_json::{Map, Value};
 
+use crate::path::Path;
 use crate::read::LoadContext;
 use crate::report::Finding;
 use crate::schema::{alternatives, of_config};
-use crate::tree::{Path, Tree};
+use crate::tree::Tree;
 
 /// Warns about each setting of a valid scenario whose requirements are unmet. A condition on a key
 /// that one of the matrix `axes` varies counts as met.

@@ -5,8 +5,8 @@ use rehearsal_sim::time::Span;
 
 use crate::diagnose;
 use crate::language::{LimitsTable, SupervisorTable};
+use crate::path::Path;
 use crate::read::LoadContext;
-use crate::tree::Path;
 
 pub(super) fn supervisor(ctx: &mut LoadContext<'_>) -> Option<Supervisor> {
     let path = Path::of("supervisor");

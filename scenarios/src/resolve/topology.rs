@@ -14,10 +14,12 @@ use super::network::link_capacity;
 use super::{checked_distribution, regions};
 use crate::diagnose;
 use crate::language::{MAX_PLACES, PlaceLinkTable, TopologyTable};
+use crate::path::Path;
+use crate::places::{entries, one_or_list, place_names};
 use crate::read::LoadContext;
 use crate::round_trips::{self, MAX_REGIONS, RoundTrips};
 use crate::source::Site;
-use crate::tree::{Path, Tree};
+use crate::tree::Tree;
 
 /// A topology that has only the links of `[[topology.link]]`.
 pub(super) struct WrittenTopology {
@@ -65,24 +67,6 @@ pub(super) fn topology(
     groups(ctx, cluster?, &path.key("groups"), &table, &names)?;
     let links = links(ctx, &path.key("link"), &names, times.as_ref());
     Some(Some(WrittenTopology { topology: Topology { places: places?, links: links? }, times }))
-}
-
-/// The places that `places` and `spread` name, each with a location.
-pub(crate) fn place_names(topology: &Tree) -> BTreeMap<&str, &Site> {
-    let mut names = BTreeMap::new();
-    for item in entries(topology, "spread").flat_map(|(_, places)| one_or_list(places)) {
-        names.extend(item.as_str().map(|name| (name, &item.site)));
-    }
-    names.extend(entries(topology, "places").map(|(name, nodes)| (name.as_str(), &nodes.key)));
-    names
-}
-
-fn entries<'t>(topology: &'t Tree, key: &str) -> impl Iterator<Item = (&'t String, &'t Tree)> {
-    topology.get(key).and_then(Tree::table).into_iter().flatten()
-}
-
-fn one_or_list(names: &Tree) -> &[Tree] {
-    names.list().unwrap_or(std::slice::from_ref(names))
 }
 
 fn check_spread(

@@ -8,8 +8,8 @@ use rehearsal_sim::plan::{Curve, Fault, Frequency, Load, PlannedFault, When, Wor
 use rehearsal_sim::time::{SimTime, Span};
 
 use crate::diagnose;
+use crate::path::Path;
 use crate::read::LoadContext;
-use crate::tree::Path;
 
 const MAX_OPERATIONS: f64 = 2e8;
 const MAX_RATE_CHANGES: f64 = 2e8;

@@ -7,9 +7,10 @@ use rehearsal_sim::uses::{Feature, Uses};
 
 use crate::diagnose;
 use crate::language::FAULT_KINDS;
+use crate::path::{Path, Step};
 use crate::read::LoadContext;
 use crate::report::Finding;
-use crate::tree::{Path, Step, Tree};
+use crate::tree::Tree;
 
 /// The keys that have an effect only if the protocol uses the given feature. Disk, clock and
 /// processor keys can also be set per node.

@@ -10,11 +10,12 @@ use rehearsal_sim::time::{SimTime, Span};
 
 use super::checked_distribution;
 use super::cluster::Cluster;
+use super::node_errors;
 use super::{pattern, requests, totals};
 use crate::diagnose;
 use crate::language::{Arrivals, HotTable, MAX_USERS, WorkloadTable};
+use crate::path::Path;
 use crate::read::LoadContext;
-use crate::tree::Path;
 use crate::values::{Names, Rate, Weight};
 
 const DEFAULT_KEYS: u64 = 100;
@@ -89,7 +90,7 @@ fn load(
         }
     };
     if cluster?.callable_count() == 0 {
-        ctx.report(diagnose::no_callable_nodes(ctx.key_site(path), cluster?));
+        ctx.report(node_errors::no_callable_nodes(ctx.key_site(path), cluster?));
         return None;
     }
     load

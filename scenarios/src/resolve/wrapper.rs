@@ -4,9 +4,10 @@ use rehearsal_sim::catalog::Entry;
 
 use super::groups::settings_at;
 use crate::diagnose;
+use crate::path::Path;
 use crate::read::LoadContext;
 use crate::report::Finding;
-use crate::tree::{Path, Tree};
+use crate::tree::Tree;
 
 /// Returns the entry that runs the scenario, and warns about each wrapper that cannot run.
 pub(super) fn select(ctx: &mut LoadContext<'_>, entry: &Entry) -> Entry {

@@ -8,9 +8,9 @@ use serde_json::json;
 use super::{KEY, RoundTrips, matrix, normalized};
 use crate::data_file;
 use crate::distribution_files::located;
+use crate::places::place_names;
 use crate::properties::Expander;
 use crate::report::Finding;
-use crate::resolve::place_names;
 use crate::source::Site;
 use crate::tree::Tree;
 

@@ -12,12 +12,11 @@ use rehearsal_sim::plan::{Network, Place, Settings};
 use rehearsal_sim::time::Span;
 
 use crate::diagnose;
+use crate::places::{BUNDLED, normalized};
 use crate::report::Finding;
 use crate::tree::Tree;
 
 pub(crate) const KEY: &str = "round_trips";
-pub(crate) const BUNDLED: [(&str, &str); 2] =
-    [("aws-2020", include_str!("aws-2020.csv")), ("azure-2026", include_str!("azure-2026.csv"))];
 /// The limit on places that a table connects. Each pair gets two links.
 pub(crate) const MAX_REGIONS: usize = 256;
 /// A longer time has the wrong unit.
@@ -89,24 +88,6 @@ impl RoundTrips {
 
 fn parse(text: &str) -> Option<Span> {
     Span::parse(text).ok().filter(|time| *time <= MAX_ROUND_TRIP)
-}
-
-pub(crate) fn is_same_region(one: &str, other: &str) -> bool {
-    normalized(one) == normalized(other)
-}
-
-/// Ignores case and spaces, so that `eastus2` is `East US 2`.
-fn normalized(region: &str) -> String {
-    region.to_lowercase().split_whitespace().collect()
-}
-
-/// The name of the bundled table that has all of these places.
-pub(crate) fn bundled_with(places: &[&str]) -> Option<&'static str> {
-    let has_all = |text: &str| {
-        let header = text.lines().nth(1).unwrap_or_default();
-        places.iter().all(|place| header.split(',').skip(1).any(|name| name == normalized(place)))
-    };
-    BUNDLED.iter().find(|(_, text)| has_all(text)).map(|(name, _)| *name)
 }
 
 /// The longest round trip between two of the selected places, or zero without `round_trips`.

@@ -337,12 +337,6 @@ impl Loaded {
             .with(&["title"], serde_json::json!(self.plan.title))
             .text_with(self.sizes.as_ref(), self.generated))
     }
-
-    /// The former name of [`Self::standalone_text`].
-    #[doc(hidden)]
-    pub fn spelled_out(&self, seed: u64) -> Result<String, Report> {
-        self.standalone_text(seed)
-    }
 }
 
 // Names from earlier releases, kept for compatibility.

@@ -14,35 +14,29 @@ mod families;
 mod generate;
 mod rng;
 mod roles;
-mod space;
 
-use std::borrow::Cow;
 use std::fmt;
 use std::sync::Arc;
 
 use rehearsal_sim::catalog::{ENGINE_METRICS, Entry};
 use rehearsal_sim::plan::{ErasedConfig, Plan, PlannedNode};
 use rehearsal_sim::time::Span;
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use crate::diagnose;
 use crate::language::{Profiles, SwarmTable};
-use crate::load::{Loaded, load_derived};
+use crate::path::Path;
 use crate::read::LoadContext;
 use crate::report::Report;
 use crate::resolve::with_paths;
 use crate::round_trips::longest;
 use crate::sizes::Sizes;
-use crate::tree::Path;
 use crate::values::Names;
 use families::{FAMILIES, Family};
 use rng::SwarmRng;
 use roles::Roles;
 
-#[cfg(feature = "full")]
-pub(crate) use families::families;
-pub(crate) use families::names;
-pub use space::SearchSpace;
+pub(crate) use families::{families, names};
 
 /// Generates a random scenario for each seed, as configured by a `[swarm]` table.
 pub struct Swarm {
@@ -63,7 +57,7 @@ pub struct Swarm {
     roles: Roles,
     sizes: Vec<u32>,
     limits: bool,
-    budget: Option<u32>,
+    pub(crate) budget: Option<u32>,
     reaches: Vec<String>,
     heal: Span,
     /// The number of the scenario's own faults, which precede the generated ones.
@@ -113,46 +107,11 @@ pub struct SwarmScenario {
     pub families: Vec<&'static str>,
 }
 
-impl Loaded {
-    /// Returns the plan to run with `seed`: the one that the swarm generates, or the scenario's own
-    /// if it has no swarm.
-    ///
-    /// # Errors
-    /// Returns the diagnostics of an invalid generated scenario. The generator is designed not to
-    /// produce one.
-    pub fn plan_for(&self, seed: u64) -> Result<Cow<'_, Plan>, Report> {
-        match &self.swarm {
-            None => Ok(Cow::Borrowed(&self.plan)),
-            Some(swarm) => Ok(Cow::Owned(swarm.generate(seed)?.plan)),
-        }
-    }
-
-    /// Returns the scenario that the swarm generates for `seed`, or `None` if there is no swarm.
-    ///
-    /// # Errors
-    /// See [`Loaded::plan_for`].
-    pub fn swarm_scenario(&self, seed: u64) -> Option<Result<SwarmScenario, Report>> {
-        self.swarm.as_ref().map(|swarm| swarm.generate(seed))
-    }
-
-    /// The former name of [`Self::swarm_scenario`].
-    #[doc(hidden)]
-    pub fn drawn(&self, seed: u64) -> Option<Result<SwarmScenario, Report>> {
-        self.swarm_scenario(seed)
-    }
-}
-
 impl Swarm {
     /// Returns the probes and metrics that must be nonzero in at least one run of a sweep over
     /// `seeds` seeds. The list is empty for fewer than 1000 seeds.
     pub fn coverage_goals(&self, seeds: u64) -> &[String] {
         if seeds < MIN_COVERAGE_SEEDS { &[] } else { &self.reaches }
-    }
-
-    /// The former name of [`Self::coverage_goals`].
-    #[doc(hidden)]
-    pub fn reaches(&self, seeds: u64) -> &[String] {
-        self.coverage_goals(seeds)
     }
 
     /// Reads `[swarm]`, if there is one.
@@ -232,19 +191,32 @@ impl Swarm {
         }))
     }
 
-    fn declared_sizes(&self) -> Sizes {
+    pub(crate) fn declared_sizes(&self) -> Sizes {
         Sizes::default().with((self.entry.roles)()[0].plural, self.sizes.iter().copied())
+    }
+
+    /// The scenario of a seed without its random faults.
+    pub(crate) fn settings(&self, seed: u64) -> Map<String, Value> {
+        generate::scenario_json(self, seed, self.profile(seed), false).0
+    }
+
+    pub(crate) fn family_names(&self) -> Vec<&'static str> {
+        self.families.iter().map(|family| family.name).collect()
     }
 
     fn profile(&self, seed: u64) -> &'static str {
         PROFILES[SwarmRng::new(seed, STREAM_PROFILE).weighted(&self.profiles)]
     }
 
-    /// Generates the scenario of a seed.
-    fn generate(&self, seed: u64) -> Result<SwarmScenario, Report> {
+    /// Generates the scenario of a seed. `load` takes its text, name and catalog.
+    pub(crate) fn generate(
+        &self,
+        seed: u64,
+        load: fn(&str, &str, &[Entry]) -> Result<Plan, Report>,
+    ) -> Result<SwarmScenario, Report> {
         let profile = self.profile(seed);
         let (text, families) = generate::scenario_text(self, seed, profile);
-        let mut plan = load_derived(&text, &self.scenario, &self.catalog)?.plan;
+        let mut plan = load(&text, &self.scenario, &self.catalog)?;
         plan.fault_check_mut().scripted = self.scripted_faults;
         let mut generated = SwarmScenario { plan, text, profile, families };
         if let Some(budget) = self.budget {
@@ -254,7 +226,7 @@ impl Swarm {
     }
 
     /// Returns the value of a setting if the command line or the matrix sets it.
-    fn fixed_value(&self, table: &str, key: &str) -> Option<&Value> {
+    pub(crate) fn fixed_value(&self, table: &str, key: &str) -> Option<&Value> {
         let path = Path::of(table).key(key);
         let covers = |fixed: &Path| fixed.is_prefix_of(&path) || path.is_prefix_of(fixed);
         self.fixed_keys.iter().any(covers).then(|| self.base.get(table)?.get(key)).flatten()
@@ -270,7 +242,7 @@ impl Swarm {
     }
 }
 
-fn heal_time(plan: &Plan) -> Span {
+pub(crate) fn heal_time(plan: &Plan) -> Span {
     plan.heal.map_or(Span(plan.duration.0 / 10 * 6), |heal| Span(heal.0))
 }
 

@@ -7,11 +7,11 @@ use serde_json::{Value, json};
 use super::STREAM_ROLES;
 use super::families::{Family, FamilyEnv, grace};
 use super::rng::SwarmRng;
+use crate::path::Path;
 use crate::read::LoadContext;
 use crate::report::Finding;
 use crate::resolve::with_paths;
 use crate::suggest;
-use crate::tree::Path;
 use crate::values::Names;
 
 /// The node names of each listed role, except the protocol's first role.

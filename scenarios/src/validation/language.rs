@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::formula::Formula;
+use crate::formula::Formula;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]

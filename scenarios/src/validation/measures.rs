@@ -7,8 +7,6 @@ use rehearsal_sim::record::{Latency, Record, RowKind, RunSummary};
 use super::Formula;
 use crate::load::Loaded;
 
-/// The name of the measure whose samples are the latencies of all operations.
-pub const LATENCIES: &str = "latency_ns";
 /// The name of the determinism measure. It is 1 if a traced rerun of the seed on another thread has
 /// a different digest, and otherwise 0.
 pub const RERUN_DIFFERS: &str = "again.differs";

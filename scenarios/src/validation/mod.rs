@@ -3,8 +3,6 @@
 //! `validation/<topic>/<id>-<name>.expect.toml` names a scenario or a [`Trial`], the points
 //! (settings) at which it runs, and a [`Rule`] for each measure. [`load`] reads it.
 
-mod closed_forms;
-mod formula;
 mod language;
 mod measures;
 mod points;
@@ -15,20 +13,21 @@ use std::collections::BTreeMap;
 
 use rehearsal_sim::catalog::Entry;
 
-pub use closed_forms::{ALL as CLOSED_FORMS, ClosedForm};
-pub use formula::Formula;
+pub use crate::formula::closed_forms::{ALL as CLOSED_FORMS, ClosedForm};
+pub use crate::formula::{Formula, LATENCIES};
 #[cfg(feature = "full")]
 pub(crate) use measures::names as measure_names;
-pub use measures::{LATENCIES, RERUN_DIFFERS, measure, run_options};
+pub use measures::{RERUN_DIFFERS, measure, run_options};
 pub use rules::{Expect, RESOLUTION, Rule};
 pub use trial::{Outcome, PreparedTrial, Trial};
 
 use crate::files::{self, OpenedFile, Origin};
 use crate::load::Loaded;
+use crate::path::Path;
 use crate::read::LoadContext;
 use crate::report::{Finding, Report};
 use crate::source::Sources;
-use crate::tree::{Path, Tree};
+use crate::tree::Tree;
 use crate::{diagnose, text};
 use language::CheckTable;
 use points::Reader;

@@ -12,10 +12,11 @@ use super::{
     measures,
 };
 use crate::load::{Loaded, Request, load_all};
+use crate::path::{Path, Step};
 use crate::read::LoadContext;
 use crate::report::{Finding, Report};
 use crate::source::{Site, Sources};
-use crate::tree::{Path, Step, Tree};
+use crate::tree::Tree;
 use crate::{diagnose, overrides, toml_text};
 
 /// The `trial` of a check that only evaluates formulas. Its settings are their variables.

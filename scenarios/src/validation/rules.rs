@@ -6,7 +6,7 @@ use super::language::ExpectTable;
 use super::points::{KnownMeasures, Reader};
 use super::{Formula, LATENCIES};
 use crate::diagnose;
-use crate::tree::Path;
+use crate::path::Path;
 
 /// An expectation about the runs of a point.
 #[derive(Clone, Debug)]

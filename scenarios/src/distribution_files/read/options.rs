@@ -4,7 +4,7 @@ use rehearsal_core::quantity::time_unit;
 use rehearsal_sim::time::Span;
 use serde_json::Value;
 
-use crate::distribution_files::FILE;
+use crate::language::FILE;
 use crate::report::Finding;
 use crate::source::Site;
 use crate::suggest;

@@ -6,9 +6,9 @@ use serde::de::DeserializeOwned;
 use super::FaultEnv;
 use crate::diagnose;
 use crate::language::{BitRot, DiskSlow, FaultTable};
+use crate::path::Path;
 use crate::read::LoadContext;
 use crate::resolve::checked_distribution;
-use crate::tree::Path;
 use crate::values::Names;
 
 /// The fault types that this module handles.

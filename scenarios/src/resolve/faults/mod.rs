@@ -17,9 +17,10 @@ use super::cluster::Cluster;
 use super::timeline;
 use crate::diagnose;
 use crate::language::{FATAL_KINDS, FAULT_KINDS, FaultTable, INSTANT_KINDS};
+use crate::path::Path;
 use crate::read::LoadContext;
 use crate::report::Finding;
-use crate::tree::{Path, Tree};
+use crate::tree::Tree;
 use crate::values::Names;
 
 /// The fault types that can make a node unavailable, and that are therefore skipped if they would

@@ -7,10 +7,10 @@ use super::FaultEnv;
 use crate::data_units::Bandwidth;
 use crate::diagnose;
 use crate::language::{ClogEnds, ENDPOINT_KEYS, FaultTable};
+use crate::path::Path;
 use crate::read::LoadContext;
 use crate::resolve::checked_distribution;
 use crate::resolve::network::message_types;
-use crate::tree::Path;
 use crate::values::Names;
 
 /// The fault types that can be restricted to some links or message types.

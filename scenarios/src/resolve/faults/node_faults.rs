@@ -8,9 +8,9 @@ use rehearsal_sim::time::Span;
 use super::FaultEnv;
 use crate::diagnose;
 use crate::language::FaultTable;
+use crate::path::Path;
 use crate::read::LoadContext;
 use crate::resolve::checked_distribution;
-use crate::tree::Path;
 
 /// The fault types that this module handles, each with an example value for error hints.
 const KINDS: [(&str, &str); 8] = [

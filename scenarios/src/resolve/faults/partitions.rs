@@ -7,11 +7,12 @@ use rehearsal_sim::protocol::NodeId;
 
 use crate::diagnose;
 use crate::language::OneWay;
+use crate::path::Path;
 use crate::read::LoadContext;
 use crate::resolve::cluster::{Cluster, dynamic_target_name};
 use crate::resolve::topology;
 use crate::source::Site;
-use crate::tree::{Path, Tree};
+use crate::tree::Tree;
 use crate::values::Names;
 
 /// Builds a partition between `target` and the other nodes of the first role. For a dynamic target,

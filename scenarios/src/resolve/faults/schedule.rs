@@ -8,9 +8,9 @@ use rehearsal_sim::time::{SimTime, Span};
 use super::FaultEnv;
 use crate::diagnose;
 use crate::language::{FaultTable, OnTable};
+use crate::path::Path;
 use crate::read::LoadContext;
 use crate::resolve::checked_distribution;
-use crate::tree::Path;
 use crate::values::Names;
 
 pub(super) fn resolve(

@@ -4,11 +4,10 @@ use rehearsal_sim::plan::Plan;
 use rehearsal_sim::time::Span;
 use serde_json::{Map, Value};
 
-use super::families::FAMILIES;
-use super::{Swarm, generate, heal_time};
 use crate::load::{Loaded, load_derived};
 use crate::report::Report;
 use crate::sizes::Sizes;
+use crate::swarm::{self, Swarm, heal_time};
 use crate::toml_text;
 
 /// Generates and loads variants of a scenario as JSON documents. Unstable.
@@ -26,8 +25,7 @@ impl SearchSpace<'_> {
     /// The scenario that `[swarm]` generates for a seed, without the random faults. It keeps the
     /// scenario's own faults and may add a restart at `heal`. `None` without a swarm.
     pub fn generate(self, seed: u64) -> Option<Map<String, Value>> {
-        let swarm = self.0.swarm.as_ref()?;
-        Some(generate::scenario_json(swarm, seed, swarm.profile(seed), false).0)
+        Some(self.0.swarm.as_ref()?.settings(seed))
     }
 
     /// Whether the command line or the matrix sets a key, so that `[swarm]` does not vary it.
@@ -52,8 +50,10 @@ impl SearchSpace<'_> {
     /// without it.
     pub fn families(self) -> Vec<&'static str> {
         match &self.0.swarm {
-            Some(swarm) => swarm.families.iter().map(|family| family.name).collect(),
-            None => FAMILIES.iter().filter(|one| one.is_default).map(|one| one.name).collect(),
+            Some(swarm) => swarm.family_names(),
+            None => swarm::families()
+                .filter_map(|(name, is_default, _)| is_default.then_some(name))
+                .collect(),
         }
     }
 

@@ -4,6 +4,8 @@
 //! Every value is a number: durations are nanoseconds, and comparisons are 1 or 0. The caller
 //! resolves names.
 
+pub(crate) mod closed_forms;
+
 use std::cmp::Ordering;
 use std::fmt;
 
@@ -12,9 +14,11 @@ use rehearsal_sim::time::Span;
 use serde::de::{Error, Visitor};
 use serde::{Deserialize, Deserializer};
 
-use super::closed_forms::{self, ClosedForm};
-use super::measures::LATENCIES;
+use self::closed_forms::ClosedForm;
 use crate::suggest;
+
+/// The name of the measure whose samples are the latencies of all operations.
+pub const LATENCIES: &str = "latency_ns";
 
 /// A parsed formula.
 #[derive(Clone)]
@@ -100,12 +104,6 @@ impl Formula {
     /// ([`rehearsal_sim::metrics::is_span`]).
     pub fn time_dimension(&self) -> i32 {
         self.root.time_dimension()
-    }
-
-    /// The former name of [`Self::time_dimension`].
-    #[doc(hidden)]
-    pub fn time(&self) -> i32 {
-        self.time_dimension()
     }
 
     /// Evaluates the formula. Returns `None` if a name has no value or the result is undefined.

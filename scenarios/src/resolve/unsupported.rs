@@ -6,7 +6,7 @@ use rehearsal_sim::parse::Problem;
 
 /// Returns a more specific message for an "unknown name" error, if the protocol's schema lists the
 /// name under `x-unsupported`.
-pub(crate) fn unsupported(entry: &Entry, error: &str) -> Option<String> {
+pub(super) fn explain(entry: &Entry, error: &str) -> Option<String> {
     let Problem::Unknown { name, .. } = Problem::from_message(error) else { return None };
     let schema = crate::schema::of_config(entry);
     Some(format!("`{name}` {}", schema["x-unsupported"][&name].as_str()?))

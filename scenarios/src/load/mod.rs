@@ -1,5 +1,9 @@
 //! Loads a scenario: reads its sources, merges them and resolves the result into a plan.
 
+mod narrate;
+mod pool;
+mod seeds;
+
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
@@ -9,21 +13,24 @@ use rehearsal_sim::plan::{OnMiss, Plan};
 use rehearsal_sim::simulation::Digest;
 use serde_json::Value;
 
+use self::pool::FindingPool;
 use crate::aliases;
 use crate::arrivals_csv;
 use crate::conditional;
 use crate::diagnose;
 use crate::distribution_files::DistributionFiles;
 use crate::files::{self, OpenedFile, Origin};
+use crate::formula::Formula;
 use crate::generated::{self, Generated};
 use crate::hints;
 use crate::language::TheoryTable;
 use crate::matrix::{self, Axis, Matrix, Point};
 use crate::narration::{self, Script};
 use crate::overrides;
+use crate::path::Path;
 use crate::properties::{Expander, Redactor};
 use crate::read::LoadContext;
-use crate::report::{Finding, Report, Severity};
+use crate::report::{Finding, Report};
 use crate::resolve;
 #[cfg(feature = "full")]
 use crate::round_trips::file::RoundTripFiles;
@@ -32,8 +39,7 @@ use crate::source::{Site, Source, Sources};
 use crate::swarm::Swarm;
 use crate::table_form;
 use crate::text::{self, MAX_SOURCE_BYTES};
-use crate::tree::{Path, Tree};
-use crate::validation::Formula;
+use crate::tree::Tree;
 
 /// The scenario to load and the overrides to apply.
 #[derive(Clone, Copy, Debug)]
@@ -365,7 +371,7 @@ impl MergedScenario {
 
     fn resolve_one(mut self, catalog: &[Entry]) -> Result<Loaded, Report> {
         if let (Some(matrix), None) = (&self.matrix, &self.point) {
-            let finding = diagnose::matrix_without_point(matrix.site.clone(), &matrix.list());
+            let finding = matrix::missing_point(matrix.site.clone(), &matrix.list());
             self.findings.push(finding);
             return Err(Report::new(self.sources, self.findings));
         }
@@ -589,69 +595,6 @@ fn theory(ctx: &mut LoadContext<'_>) -> Vec<(&'static str, Formula)> {
 
 /// Loading skips the remaining matrix points once it has found more errors than this.
 const MAX_ERRORS: usize = 50;
-
-/// Collects and deduplicates the diagnostics of all matrix points.
-#[derive(Default)]
-struct FindingPool {
-    /// The numbers of the points resolved so far. Empty without a matrix.
-    points: Vec<u32>,
-    /// The number of distinct errors.
-    errors: usize,
-    found: Vec<Finding>,
-    /// For each diagnostic, how often it occurred and the length of `points` when it first did.
-    known: BTreeMap<Finding, (usize, usize)>,
-}
-
-impl FindingPool {
-    fn add(&mut self, findings: Vec<Finding>) {
-        for finding in findings {
-            if let Some((points, _)) = self.known.get_mut(&finding) {
-                *points += 1;
-                continue;
-            }
-            self.errors += usize::from(finding.severity() == Severity::Error);
-            self.known.insert(finding.clone(), (1, self.points.len()));
-            self.found.push(finding);
-        }
-    }
-
-    /// Returns the diagnostics to show, in order of discovery. If there are errors, only they are
-    /// shown.
-    ///
-    /// A note must apply to every point, because a table that one point does not use may be used by
-    /// another. A diagnostic that applies to only some points names the first of them, unless it
-    /// already underlines an axis.
-    fn into_findings(self, matrix: Option<&Matrix>, conditional: &[String]) -> Vec<Finding> {
-        let (errors, all) = (self.errors, self.points.len());
-        let mut kept = Vec::new();
-        for finding in self.found {
-            let (points, first_seen) = self.known[&finding];
-            let elsewhere = |matrix: &&Matrix| {
-                points < all && !finding.site().is_some_and(|site| matrix.covers(site))
-            };
-            let is_contradicted = matrix.filter(elsewhere).is_some()
-                && conditional.iter().any(|message| message == finding.message());
-            let is_shown = match finding.severity() {
-                Severity::Error => true,
-                Severity::Warning => errors == 0 && !is_contradicted,
-                Severity::Note => errors == 0 && (first_seen == 0 || points >= all),
-            };
-            if !is_shown {
-                continue;
-            }
-            let first =
-                first_seen.checked_sub(1).and_then(|first_seen| self.points.get(first_seen));
-            kept.push(match matrix.filter(elsewhere).zip(first) {
-                Some((matrix, first)) => diagnose::at_point(finding, &matrix.point(*first), points),
-                None => finding,
-            });
-        }
-        if let Some(matrix) = matrix {
-            matrix.explain_ranges(&mut kept);
-        }
-        kept
-    }
-}
 
 fn fingerprint(scenario: &str, sources: &Sources, request: &Request<'_>) -> Digest {
     let mut digest = Digest::default();
