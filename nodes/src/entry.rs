@@ -13,16 +13,17 @@ use rehearsal_sim::record::{Record, Violation, ViolationKind};
 use rehearsal_sim::script::ScriptDriver;
 use rehearsal_sim::time::{SimTime, Span};
 
-use crate::client::FINAL_READS;
 use crate::config::{Config, Workload};
 use crate::failure::Failure;
 use crate::nemesis::Nemesis;
+use crate::program::Program;
 use crate::protocol::Node;
+use crate::session::FINAL_READS;
 use crate::session::Session;
 use crate::workload::{AVAILABLE, VALID_HISTORY};
 use crate::{lag, logs};
 
-/// The protocol `maelstrom`. Its servers run the [current](crate::Program::current) program.
+/// The protocol `maelstrom`. Its servers run the [current](Program::current) program.
 pub static ENTRY: Entry = Entry { run, twins, stage, ..ENGINE };
 
 const ENGINE: Entry = Entry { twins, ..Entry::shared::<Node>() };
@@ -124,8 +125,15 @@ pub fn run_length(plan: &Plan) -> Span {
     }
 }
 
-pub(crate) fn needs_real_time(plan: &Plan, seed: u64) -> Option<String> {
-    real_time_reason(&attempt(plan, seed, &RunOptions::QUIET, false).1)
+impl Program {
+    /// Runs a `maelstrom` plan in virtual time, and returns why it needs the real clock, if it does.
+    pub fn needs_real_time(&self, plan: &Plan, seed: u64) -> Option<String> {
+        let config = plan.config.0.downcast_ref::<Config>();
+        if self.shared.wasi.is_some() && config.is_some_and(|config| !config.real_time) {
+            return None;
+        }
+        self.bind(|| real_time_reason(&attempt(plan, seed, &RunOptions::QUIET, false).1))
+    }
 }
 
 fn run(plan: &Plan, seed: u64, watch: &RunOptions) -> Record {

@@ -1,6 +1,6 @@
 //! The ways in which a program can fail as a process.
 
-use crate::process::MAX_STEP_LINES;
+pub(crate) const MAX_STEP_LINES: usize = 50_000;
 
 /// A failure of a server's program. Each text continues a sentence whose subject is the node.
 #[derive(Clone, Debug)]

@@ -3,9 +3,15 @@
 //! Add [`ENTRY`] to a catalog, load a scenario whose protocol is `maelstrom`, and run it inside
 //! [`Program::bind`]. A scenario cannot name a program. Only WASI modules are sandboxed.
 
-mod client;
+// A module may use only those listed before it, which `tests/suite/module_order.rs` checks.
+// - Data: config, failure, message, log_report, request, event
+// - Processes: logs, interpreter, lag, process, wasi, program, driver
+// - A run: nemesis, services, session, workload, protocol, entry
+
 mod config;
+mod driver;
 mod entry;
+mod event;
 mod failure;
 mod interpreter;
 mod lag;
@@ -16,7 +22,7 @@ mod nemesis;
 mod process;
 mod program;
 mod protocol;
-mod server;
+mod request;
 mod services;
 mod session;
 mod wasi;

@@ -148,3 +148,12 @@ impl Line {
         }
     }
 }
+
+/// The input and output of one step.
+pub(crate) struct Step<'a> {
+    pub(crate) now: LocalTime,
+    pub(crate) wall: LocalTime,
+    pub(crate) message: Option<&'a Envelope>,
+    pub(crate) sent: Vec<Envelope>,
+    pub(crate) wake: Option<LocalTime>,
+}

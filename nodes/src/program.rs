@@ -5,17 +5,18 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
-use std::{fmt, fs};
+use std::{fmt, fs, io};
 
 use rehearsal_sim::plan::Plan;
 use rehearsal_sim::simulation::Digest;
 
 use crate::config::Config;
 use crate::interpreter::Interpreter;
+use crate::lock;
+use crate::logs::Log;
 use crate::process::Process;
 use crate::process::hosted::Spawn;
 use crate::wasi::Wasi;
-use crate::{entry, lock};
 
 thread_local! {
     static BOUND: RefCell<Option<Program>> = const { RefCell::new(None) };
@@ -154,16 +155,15 @@ impl Program {
         BOUND.with_borrow(Clone::clone).or_else(|| lock(&DEFAULT).clone())
     }
 
-    /// Runs a `maelstrom` plan in virtual time, and returns why it needs the real clock, if it does.
-    pub fn needs_real_time(&self, plan: &Plan, seed: u64) -> Option<String> {
-        let config = plan.config.0.downcast_ref::<Config>();
-        if self.shared.wasi.is_some() && config.is_some_and(|config| !config.real_time) {
-            return None;
+    pub(crate) fn spawn(&self, with_launcher: bool, log: Option<Log>) -> io::Result<Process> {
+        if let Some(spawn) = self.shared.host {
+            return Ok(Process::hosted(spawn(with_launcher)));
         }
-        self.bind(|| entry::needs_real_time(plan, seed))
+        let command = self.command(with_launcher).map_err(io::Error::other)?;
+        Process::of_command(command, with_launcher, log)
     }
 
-    pub(crate) fn command(&self, with_launcher: bool) -> Result<Command, String> {
+    fn command(&self, with_launcher: bool) -> Result<Command, String> {
         let Shared { path, interpreter, wasi, .. } = &*self.shared;
         if let Some(wasi) = wasi {
             return wasi.native().map(Command::new);

@@ -12,18 +12,21 @@ use rehearsal_sim::time::{LocalTime, SimTime, Span};
 
 use crate::Program;
 use crate::config::{Config, Workload};
+use crate::driver::{Driver, Runtime};
 use crate::failure::Failure;
 use crate::lag::Pacer;
 use crate::message::{Envelope, Kind};
 use crate::nemesis::Nemesis;
-use crate::process::Driver;
+use crate::request::{FinalPolls, KeyPool};
 use crate::services::{self, Services};
 use crate::wasi::Host;
-use crate::workload::{FinalPolls, KeyPool};
 
 thread_local! {
     static CURRENT: RefCell<Option<Rc<Session>>> = const { RefCell::new(None) };
 }
+
+/// The period at the end of a run in which the first client reads from every server.
+pub(crate) const FINAL_READS: Span = Span::secs(3);
 
 type Progress = fn(SimTime);
 const PROGRESS_INTERVAL: Span = Span::millis(50);
@@ -110,6 +113,11 @@ impl Session {
 
     pub(crate) fn current() -> Rc<Session> {
         CURRENT.with_borrow(Clone::clone).expect("the catalog entry starts every run")
+    }
+
+    pub(crate) fn runtime(&self) -> Runtime<'_> {
+        let Session { config, pacer, wasi_host, .. } = self;
+        Runtime { config, is_real_time: self.is_real_time, pacer, wasi_host }
     }
 
     /// Reports progress by simulated time. The engine's own reports, which count events, would be

@@ -1,7 +1,6 @@
 //! A running program, with line-based input and output.
 
 mod child;
-mod driver;
 mod group;
 pub(crate) mod hosted;
 mod pipes;
@@ -14,16 +13,13 @@ use std::process::Command;
 use std::thread;
 
 use self::child::Child;
-pub(crate) use self::driver::{Driver, Step};
 use self::hosted::HostedProcess;
 pub(crate) use self::stderr::{Log as StderrLog, TAIL_LINES};
 pub(crate) use self::watchdog::Watchdog;
-use crate::Program;
 use crate::failure::Failure;
 use crate::logs::Log;
 
 const MAX_STEP_BYTES: usize = 16 << 20;
-pub(crate) const MAX_STEP_LINES: usize = 50_000;
 const CHUNK_BYTES: usize = 1 << 16;
 
 pub(crate) struct Process {
@@ -39,15 +35,8 @@ enum Backend {
 }
 
 impl Process {
-    fn spawn(program: &Program, with_launcher: bool, log: Option<Log>) -> io::Result<Process> {
-        match program.shared.host {
-            Some(spawn) => Ok(Process::new(Backend::Hosted(spawn(with_launcher)))),
-            None => Process::of_command(
-                program.command(with_launcher).map_err(io::Error::other)?,
-                with_launcher,
-                log,
-            ),
-        }
+    pub(crate) fn hosted(process: Box<dyn HostedProcess>) -> Process {
+        Process::new(Backend::Hosted(process))
     }
 
     pub(crate) fn of_command(
@@ -62,9 +51,22 @@ impl Process {
         Process { backend, unread: VecDeque::new(), partial_line: Vec::new(), step_bytes: 0 }
     }
 
-    /// The child process, unless the program is hosted.
-    fn child(&mut self) -> Option<&mut Child> {
-        if let Backend::Child(child) = &mut self.backend { Some(child) } else { None }
+    /// Whether this is a launcher that forks each node, and can therefore run another.
+    pub(crate) fn forks(&self) -> bool {
+        matches!(&self.backend, Backend::Child(child) if child.group.forks)
+    }
+
+    pub(crate) fn set_forks(&mut self, forks: bool) {
+        if let Backend::Child(child) = &mut self.backend {
+            child.group.forks = forks;
+        }
+    }
+
+    /// Copies the stderr of a child process to the simulator's, prefixed with `name`.
+    pub(crate) fn echo_stderr_as(&self, name: &str) {
+        if let Backend::Child(child) = &self.backend {
+            child.stderr.echo_as(name);
+        }
     }
 
     pub(crate) fn write(&mut self, line: String) {

@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use super::{CHUNK_BYTES, background};
 use crate::failure::excerpt;
-use crate::session::Session;
 use crate::{lock, logs};
 
 pub(crate) const TAIL_LINES: usize = 20;
@@ -28,8 +27,8 @@ pub(crate) struct Log {
 
 impl Log {
     /// The log of a node that has no pipe of its own.
-    pub(crate) fn new(name: &str, session: &Session) -> Log {
-        let echo_as = session.config.log_stderr.then(|| name.to_owned());
+    pub(crate) fn new(name: &str, echoes: bool) -> Log {
+        let echo_as = echoes.then(|| name.to_owned());
         Log { tail: VecDeque::new(), echo_as, capture: logs::of(name) }
     }
 

@@ -6,10 +6,11 @@ use rehearsal_sim::time::LocalTime;
 
 use super::Wasi;
 use super::host::{Host, MEMORY_LIMIT_MIB};
+use crate::failure::MAX_STEP_LINES;
 use crate::failure::{Failure, excerpt};
 use crate::message::Line;
-use crate::process::{MAX_STEP_LINES, Process, StderrLog, Step, TAIL_LINES, Watchdog};
-use crate::session::Session;
+use crate::message::Step;
+use crate::process::{Process, StderrLog, TAIL_LINES, Watchdog};
 
 /// How the runtimes of Go and Rust start to report a crash on stderr.
 const CRASH_PREFIXES: [&str; 4] =
@@ -26,9 +27,13 @@ pub(crate) struct Instance {
 }
 
 impl Instance {
-    pub(crate) fn new(wasi: &Wasi, name: &str, session: &Session) -> Result<Instance, Failure> {
-        let mut host = session.wasi_host.borrow_mut();
-        let host = match &mut *host {
+    pub(crate) fn new(
+        wasi: &Wasi,
+        name: &str,
+        log: StderrLog,
+        host: &mut Option<Host>,
+    ) -> Result<Instance, Failure> {
+        let host = match host {
             Some(host) => host,
             none => none.insert(Host::new(wasi.module().map_err(Failure::not_started)?)?),
         };
@@ -36,7 +41,7 @@ impl Instance {
             slot: host.slot(name),
             is_go_source: wasi.source.is_some(),
             speaks_lockstep: false,
-            log: StderrLog::new(name, session),
+            log,
             crash: Vec::new(),
         })
     }
@@ -51,9 +56,8 @@ impl Instance {
         step: &mut Step<'_>,
         (seed, input): (Option<u64>, &str),
         limit: Duration,
-        session: &Session,
+        host: &mut Option<Host>,
     ) -> Result<(), Failure> {
-        let mut host = session.wasi_host.borrow_mut();
         let process = &mut host.as_mut().expect("the instance has a host").process;
         let mut running =
             process.take().ok_or_else(|| Failure::not_started("Node.js has ended"))?;

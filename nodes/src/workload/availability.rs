@@ -9,8 +9,8 @@ use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{SimTime, Span};
 
 use crate::config::Workload;
+use crate::event::Event;
 use crate::nemesis::Partition;
-use crate::protocol::Event;
 use crate::session::Session;
 
 pub(crate) const AVAILABLE: &str = "available";

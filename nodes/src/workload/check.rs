@@ -13,11 +13,12 @@ use rehearsal_sim::service::Outcome;
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::SimTime;
 
-use super::{Reply, Request, figures, kafka, transactions};
-use crate::client::FINAL_READS;
+use super::{figures, kafka, transactions};
 use crate::config::Workload;
+use crate::event::Event;
 use crate::failure::excerpt;
-use crate::protocol::Event;
+use crate::request::{Reply, Request};
+use crate::session::FINAL_READS;
 use crate::session::Session;
 
 pub(crate) const VALID_HISTORY: &str = "valid_history";

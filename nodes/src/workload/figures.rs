@@ -5,7 +5,7 @@ use rehearsal_sim::service::Outcome;
 use rehearsal_sim::time::{SimTime, Span};
 
 use super::check::Calls;
-use super::{Reply, Request};
+use crate::request::{Reply, Request};
 use crate::session::Session;
 
 pub(crate) const MESSAGES_PER_OP: &str = "messages_per_op_milli";

@@ -1,14 +1,11 @@
-//! The requests and replies of all workloads. They share one `Service`, so the engine is compiled once.
+//! Generates and checks the requests of all workloads. They share one `Service`, so the engine is compiled once.
 
 mod availability;
 mod check;
-mod codec;
 pub(crate) mod figures;
 mod kafka;
-mod keys;
 mod transactions;
 
-use rehearsal_sim::check::log::Batch;
 use rehearsal_sim::check::model::{Register, RegisterOp, RegisterReply};
 use rehearsal_sim::check::transactions::MicroOp;
 use rehearsal_sim::service::{
@@ -17,67 +14,13 @@ use rehearsal_sim::service::{
 
 pub(crate) use self::availability::{AVAILABLE, Availability, PARTIAL_OUTAGE};
 pub(crate) use self::check::{Checker, VALID_HISTORY};
-pub(crate) use self::kafka::{Consumer, FinalPolls};
-pub(crate) use self::keys::KeyPool;
 use crate::config::Workload;
+use crate::request::{KeyPool, Request};
 use crate::session::Session;
 
 const MAX_POLLED_KEYS: u64 = 3;
 /// 2^64 divided by the golden ratio, the multiplier of Fibonacci hashing.
 const STIR: u64 = 0x9e37_79b9_7f4a_7c15;
-
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) enum Request {
-    Echo(String),
-    Generate,
-    Broadcast(u64),
-    Insert(u64),
-    Add(i64),
-    Read,
-    Key(u64, RegisterOp),
-    Send {
-        key: u64,
-        value: u64,
-    },
-    /// Keys with their offsets.
-    Poll(Vec<(u64, u64)>),
-    Commit(Vec<(u64, u64)>),
-    ListCommitted(Vec<u64>),
-    Txn(Vec<MicroOp>),
-}
-
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Reply {
-    Done,
-    Json(String),
-    Elements(Vec<u64>),
-    Total(i64),
-    Register(RegisterReply),
-    Offset(u64),
-    /// One batch for each key of the poll, in the same order.
-    Records(Vec<Batch>),
-    Committed(Vec<(u64, Option<u64>)>),
-    Txn(Vec<MicroOp>),
-}
-
-impl Operation for Request {
-    const KINDS: &'static [&'static str] = &["read", "write", "cas"];
-
-    fn kind(&self) -> usize {
-        match self {
-            Request::Key(_, RegisterOp::Cas { .. }) => 2,
-            Request::Key(_, RegisterOp::Read)
-            | Request::Read
-            | Request::Poll(_)
-            | Request::ListCommitted(_) => 0,
-            _ => 1,
-        }
-    }
-
-    fn object(&self) -> u64 {
-        if let Request::Key(key, _) = self { *key } else { 0 }
-    }
-}
 
 /// The service of all workloads. The engine checks lin-kv as a set of registers. For the other
 /// workloads, the engine sees each reply as `Done`, and [`Checker`] gets the real reply through
@@ -170,12 +113,6 @@ fn transaction(
         }
     };
     Request::Txn((0..=ask.draw % max_length).map(micro).collect())
-}
-
-impl Request {
-    fn register(&self) -> Option<&RegisterOp> {
-        if let Request::Key(_, operation) = self { Some(operation) } else { None }
-    }
 }
 
 impl Sequential for Api {

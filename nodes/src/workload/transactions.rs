@@ -10,8 +10,8 @@ use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::Span;
 
 use super::check::{Calls, blame, convert};
-use super::{Reply, Request};
 use crate::config::{Config, Workload};
+use crate::request::{Reply, Request};
 use crate::session::Session;
 
 /// `unshared_writes` reports a violation only after this many reads, spread over `MIN_SPAN`. With

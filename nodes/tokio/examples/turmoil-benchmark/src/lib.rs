@@ -1,5 +1,9 @@
-//! The cases of the benchmark, and how they are measured. `docs/guides/coming-from-turmoil.md` has
-//! the method and the results.
+//! The cases of the benchmark, and how they are measured. `docs/guides/performance.md` has the
+//! results.
+//!
+//! Both simulators use the release profile and the same tokio, and must deliver the same number of
+//! messages, within 1%. A figure is the CPU time of all threads, including setup. turmoil runs in
+//! its own executable, so that rehearsal's clock overrides cannot slow it down.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;

@@ -10,15 +10,15 @@ use rehearsal_sim::service::Outcome;
 use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::Span;
 
+use super::{Fx, Node, Timer, fail};
 use crate::config::Workload;
+use crate::event::Event;
 use crate::failure::{Failure, excerpt};
 use crate::message::{Envelope, Kind, Message};
-use crate::protocol::{Event, Fx, Node, Timer, fail};
+use crate::request::{Consumer, Reply, Request};
+use crate::session::FINAL_READS;
 use crate::session::Session;
-use crate::workload::{Consumer, Reply, Request};
 
-/// The period at the end of a run in which the first client reads from every server.
-pub(crate) const FINAL_READS: Span = Span::secs(3);
 const FINAL_READ_RETRY: Span = Span::millis(100);
 const FINAL_POLL_INTERVAL: Span = Span::millis(500);
 /// The error codes that indicate a defect in the program: `not-supported`, `malformed-request` and

@@ -19,11 +19,11 @@ impl KeyPool {
         KeyPool { max_writes: config.max_writes_per_key, slots: SortedMap::new(), next }
     }
 
-    pub(super) fn read(&self, slot: u64) -> u64 {
+    pub(crate) fn read(&self, slot: u64) -> u64 {
         self.slots.get(&slot).map_or(slot, |(key, _)| *key)
     }
 
-    pub(super) fn write(&mut self, slot: u64) -> u64 {
+    pub(crate) fn write(&mut self, slot: u64) -> u64 {
         let Some(max_writes) = self.max_writes else { return slot };
         let (key, writes) = self.slots.entry(slot).or_insert((slot, 0));
         if *writes == max_writes {

@@ -1,28 +1,30 @@
 //! The protocol that the engine runs: programs as servers, with built-in clients and services.
 
+mod client;
+mod server;
+
 use std::fmt;
 
 use rehearsal_sim::assessment::Assessment;
 use rehearsal_sim::bug::NoBugs;
 use rehearsal_sim::effects::Effects;
-use rehearsal_sim::history::CallId;
 use rehearsal_sim::invariant::{Evidence, Invariant, InvariantViolation, Monitor, ObservedEvent};
 use rehearsal_sim::kinds;
-use rehearsal_sim::log_facts::{Fact, HasFacts};
+use rehearsal_sim::log_facts::HasFacts;
 use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::protocol::{self, Boot, Input, Kinds, NodeId, NodeStatus, Protocol, RoleInfo};
-use rehearsal_sim::service::Outcome;
 use rehearsal_sim::uses::{Feature, Uses};
 use serde_json::Value;
 
-use crate::client::Client;
+use self::client::Client;
+use self::server::Server;
 use crate::config::{Config, Workload};
-use crate::failure::{ALIVE, Failure, PROTOCOL, RESPONSIVE, excerpt};
+use crate::event::Event;
+use crate::failure::{ALIVE, Failure, PROTOCOL, RESPONSIVE};
 use crate::message::{Kind, Message};
-use crate::server::Server;
 use crate::session::Session;
 use crate::workload::{
-    AVAILABLE, Api, Availability, Checker, PARTIAL_OUTAGE, Reply, Request, VALID_HISTORY, figures,
+    AVAILABLE, Api, Availability, Checker, PARTIAL_OUTAGE, VALID_HISTORY, figures,
 };
 
 pub(crate) type Fx<'a> = Effects<'a, Node>;
@@ -64,33 +66,6 @@ pub(crate) enum Timer {
     Synced(u64),
 }
 kinds!(Timer { Wake, HealthCheck, Timeout, FinalReads, Synced });
-
-pub(crate) enum Event {
-    Invoked(CallId, NodeId, Request),
-    Completed(CallId, Outcome<Reply>),
-    FinalRead(NodeId, Request, Reply),
-    Failed(NodeId, Failure),
-    Log(Fact),
-}
-kinds!(Event { Invoked, Completed, FinalRead, Failed, Log });
-
-impl HasFacts for Event {
-    fn fact(&self) -> Option<&Fact> {
-        if let Event::Log(fact) = self { Some(fact) } else { None }
-    }
-}
-
-impl fmt::Debug for Event {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&excerpt(&match self {
-            Event::Invoked(call, _, request) => format!("Invoked #{}: {request:?}", call.0),
-            Event::Completed(call, outcome) => format!("Completed #{}: {outcome:?}", call.0),
-            Event::FinalRead(server, _, reply) => format!("FinalRead of {server:?}: {reply:?}"),
-            Event::Failed(server, failure) => format!("Failed: {server:?}, {}", failure.property()),
-            Event::Log(fact) => format!("{fact:?}"),
-        }))
-    }
-}
 
 /// Kills a server's program and reports its failure, which ends the run. Only the first failure is
 /// reported.

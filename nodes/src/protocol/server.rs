@@ -8,12 +8,14 @@ use rehearsal_sim::protocol::{Input, NodeId, NodeStatus, Protocol, RecoveredReco
 use rehearsal_sim::time::{LocalTime, Span};
 use serde_json::{Value, json};
 
+use super::{Fx, Node, Timer, fail};
 use crate::config::Workload;
+use crate::driver::Driver;
+use crate::event::Event;
 use crate::failure::{Failure, excerpt};
 use crate::log_report;
+use crate::message::Step;
 use crate::message::{Envelope, Kind, Message};
-use crate::process::{Driver, Step};
-use crate::protocol::{Event, Fx, Node, Timer, fail};
 use crate::session::Session;
 
 /// The sender of `init` and `topology`, which bypass the network.
@@ -140,10 +142,11 @@ impl Server {
         let (now, wall, message) = (fx.now(), fx.wall(), self.inbox.pop_front());
         let mut step = Step { now, wall, message: message.as_ref(), sent: Vec::new(), wake: None };
         let session = &self.session;
+        session.report_progress(step.now);
         session.drivers.borrow_mut()[self.me.index()]
             .as_mut()
             .ok_or_else(|| Failure::Exited("has no program; name one with --bin".to_owned()))?
-            .step(&mut step, session)?;
+            .step(&mut step, &session.runtime())?;
         // A timer step whose next timer is at least 1 ms away does not count towards `max_events`,
         // because the duration of the run already bounds the number of such steps.
         let is_tick = message.is_none() && step.wake >= Some(now + Span::millis(1));

@@ -11,7 +11,7 @@ use crate::config::Workload;
 use crate::message::{DEFINITE_ERRORS, KEY_DOES_NOT_EXIST, PRECONDITION_FAILED};
 
 impl Request {
-    pub(super) fn name(&self) -> &'static str {
+    pub(crate) fn name(&self) -> &'static str {
         match self {
             Request::Echo(_) => "echo",
             Request::Generate => "generate",

@@ -1,29 +1,30 @@
 //! Runs one program step by step: as a WASI module, through a launcher, by the lockstep extension, or
 //! in real time.
 
+use std::cell::RefCell;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use rehearsal_sim::time::{LocalTime, Span};
+use rehearsal_sim::time::Span;
 
-use super::{MAX_STEP_LINES, Process, Watchdog};
-use crate::failure::Failure;
-use crate::message::{Envelope, Line};
-use crate::session::Session;
-use crate::wasi::Instance;
+use crate::config::Config;
+use crate::failure::{Failure, MAX_STEP_LINES};
+use crate::lag::Pacer;
+use crate::message::{Envelope, Line, Step};
+use crate::process::{Process, StderrLog, Watchdog};
+use crate::wasi::{Host, Instance};
 use crate::{Program, lock, logs};
 
 /// How often the output of a real-time program is collected.
 const POLL: Span = Span::millis(2);
 const STARTUP_FACTOR: u32 = 3;
 
-/// The input and output of one step.
-pub(crate) struct Step<'a> {
-    pub(crate) now: LocalTime,
-    pub(crate) wall: LocalTime,
-    pub(crate) message: Option<&'a Envelope>,
-    pub(crate) sent: Vec<Envelope>,
-    pub(crate) wake: Option<LocalTime>,
+/// What the drivers of one run share.
+pub(crate) struct Runtime<'a> {
+    pub(crate) config: &'a Config,
+    pub(crate) is_real_time: bool,
+    pub(crate) pacer: &'a Pacer,
+    pub(crate) wasi_host: &'a RefCell<Option<Host>>,
 }
 
 pub(crate) struct Driver {
@@ -56,25 +57,28 @@ impl Driver {
     }
 
     /// Runs a step. The first one starts the process, and must deliver `init`.
-    pub(crate) fn step(&mut self, step: &mut Step<'_>, session: &Session) -> Result<(), Failure> {
-        let limit = Duration::from_nanos(session.config.step_limit.0);
-        session.report_progress(step.now);
-        if self.program.shared.wasi.is_some() && !session.is_real_time {
-            return self.step_module(step, session, limit);
+    pub(crate) fn step(
+        &mut self,
+        step: &mut Step<'_>,
+        runtime: &Runtime<'_>,
+    ) -> Result<(), Failure> {
+        let limit = Duration::from_nanos(runtime.config.step_limit.0);
+        if self.program.shared.wasi.is_some() && !runtime.is_real_time {
+            return self.step_module(step, runtime, limit);
         }
         if self.process.is_none() {
-            return self.start(step, session, limit * STARTUP_FACTOR);
+            return self.start(step, runtime, limit * STARTUP_FACTOR);
         }
         if self.is_lockstep {
             return self.lockstep(step, limit);
         }
-        session.pacer.pace(step.now);
+        runtime.pacer.pace(step.now);
         self.write_message(step);
         step.wake = Some(step.now + POLL);
         let result = self.collect(step, None);
         // Measure the lag again: if the simulator stalled while collecting, the accumulated output
         // may end the run before the next step measures it.
-        session.pacer.pace(step.now);
+        runtime.pacer.pace(step.now);
         result
     }
 
@@ -87,15 +91,17 @@ impl Driver {
     fn step_module(
         &mut self,
         step: &mut Step<'_>,
-        session: &Session,
+        runtime: &Runtime<'_>,
         limit: Duration,
     ) -> Result<(), Failure> {
+        let host = &mut *runtime.wasi_host.borrow_mut();
         let mut instance = match self.instance.take() {
             Some(instance) => instance,
-            None if session.config.real_time => return Err(Failure::forced_real_time()),
+            None if runtime.config.real_time => return Err(Failure::forced_real_time()),
             None => {
                 let wasi = self.program.shared.wasi.as_ref().expect("the program is a module");
-                Instance::new(wasi, &self.name, session)?
+                let log = StderrLog::new(&self.name, runtime.config.log_stderr);
+                Instance::new(wasi, &self.name, log, host)?
             }
         };
         let mut result = Ok(());
@@ -103,12 +109,12 @@ impl Driver {
         if !instance.speaks_lockstep() {
             let input = self.encode(step).unwrap_or_default();
             let limit = if is_first { limit * STARTUP_FACTOR } else { limit };
-            result = instance.step(step, (self.seed.filter(|_| is_first), &input), limit, session);
+            result = instance.step(step, (self.seed.filter(|_| is_first), &input), limit, host);
             step.message = None;
         }
         if instance.speaks_lockstep() && result.is_ok() {
             let input = self.lockstep_line(step);
-            result = instance.step(step, (None, &input), limit, session);
+            result = instance.step(step, (None, &input), limit, host);
         }
         self.instance = Some(instance);
         result
@@ -121,31 +127,29 @@ impl Driver {
     fn start(
         &mut self,
         step: &mut Step<'_>,
-        session: &Session,
+        runtime: &Runtime<'_>,
         limit: Duration,
     ) -> Result<(), Failure> {
         let (shared, seed) = (self.program.shared.clone(), self.seed);
-        let is_direct = session.is_real_time || shared.speaks_lockstep.load(Ordering::Relaxed);
+        let is_direct = runtime.is_real_time || shared.speaks_lockstep.load(Ordering::Relaxed);
         if (shared.interpreter.is_some() || shared.host.is_some()) && !is_direct {
-            if session.config.real_time {
+            if runtime.config.real_time {
                 return Err(Failure::forced_real_time());
             }
-            self.spawn(true, session)?;
+            self.spawn(true, runtime)?;
             let is_reusable =
                 matches!(self.first_line(limit)?, Line::Launched { is_reusable: true });
-            if let Some(child) = self.process().child() {
-                child.group.forks = is_reusable;
-            }
+            self.process().set_forks(is_reusable);
             let result = self.lockstep(step, limit);
             if !step.sent.first().is_some_and(Envelope::requests_lockstep) {
-                self.is_reusable = !session.config.log_stderr && logs::of(&self.name).is_none();
+                self.is_reusable = !runtime.config.log_stderr && logs::of(&self.name).is_none();
                 return result;
             }
             shared.speaks_lockstep.store(true, Ordering::Relaxed);
             (self.seed, self.delivered) = (seed, 0);
             step.sent.clear();
         }
-        self.spawn(false, session)?;
+        self.spawn(false, runtime)?;
         self.write_message(step);
         let Line::Message(first) = self.first_line(limit)? else {
             return Err(Failure::not_negotiated());
@@ -156,22 +160,22 @@ impl Driver {
             step.message = None;
             return self.lockstep(step, limit);
         }
-        if !session.is_real_time {
+        if !runtime.is_real_time {
             return Err(Failure::NeedsRealTime("does not use the lockstep extension".to_owned()));
         }
         step.wake = Some(step.now + POLL);
         Ok(())
     }
 
-    fn spawn(&mut self, with_launcher: bool, session: &Session) -> Result<(), Failure> {
+    fn spawn(&mut self, with_launcher: bool, runtime: &Runtime<'_>) -> Result<(), Failure> {
         let log = logs::of(&self.name);
         let may_reuse = with_launcher && log.is_none();
         let idle = may_reuse.then(|| lock(&self.program.shared.idle_launchers).pop()).flatten();
-        let mut process = idle
-            .map_or_else(|| Process::spawn(&self.program, with_launcher, log), Ok)
+        let process = idle
+            .map_or_else(|| self.program.spawn(with_launcher, log), Ok)
             .map_err(Failure::not_started)?;
-        if let Some(child) = process.child().filter(|_| session.config.log_stderr) {
-            child.stderr.echo_as(&self.name);
+        if runtime.config.log_stderr {
+            process.echo_stderr_as(&self.name);
         }
         self.process = Some(process);
         Ok(())
@@ -254,9 +258,8 @@ impl Driver {
 
 impl Drop for Driver {
     fn drop(&mut self) {
-        let forks = |process: &mut Process| process.child().is_some_and(|child| child.group.forks);
         if let Some(mut process) =
-            self.process.take_if(|process| forks(process) && self.is_reusable)
+            self.process.take_if(|process| process.forks() && self.is_reusable)
         {
             process.write("reset".to_owned());
             lock(&self.program.shared.idle_launchers).push(process);
