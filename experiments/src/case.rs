@@ -9,6 +9,13 @@ use rehearsal_sim::record::{RunSummary, RunVerdict, Violation};
 use crate::evidence::is_unexercised;
 use crate::planted::{self, UNRELATED};
 use crate::violations::reasons;
+#[cfg(feature = "prop")]
+use rehearsal_scenarios::{Request, load_text};
+#[cfg(feature = "prop")]
+use rehearsal_sim::plan::FaultCheck;
+
+/// The name of a scenario that is given as text.
+pub(crate) const IN_MEMORY: &str = "the scenario below";
 
 /// The outcome of one run of a property test.
 pub(crate) enum CaseOutcome {
@@ -138,6 +145,18 @@ pub(crate) fn sets_bug_key(text: &str) -> bool {
         let key = before.trim_end().trim_end_matches(['"', '\'']);
         key.rsplit([' ', '\t', '.', '{', ',', '"', '\'', '\u{feff}']).next() == Some("bug")
     })
+}
+
+/// Loads a generated scenario and plans the run with its own seed.
+#[cfg(feature = "prop")]
+pub(crate) fn load_case(scenario: &str, catalog: &[Entry]) -> Result<(Entry, Plan, u64), String> {
+    let request = Request::of(IN_MEMORY);
+    let loaded = load_text(scenario.as_bytes(), &request, catalog)
+        .map_err(|report| format!("invalid scenario:\n{report}"))?;
+    let seed = loaded.plan.seed;
+    let mut plan = loaded.plan_for(seed).map_err(|report| report.to_string())?.into_owned();
+    *plan.fault_check_mut() = FaultCheck { is_generated: true, ..FaultCheck::default() };
+    Ok((loaded.entry, plan, seed))
 }
 
 #[cfg(test)]

@@ -57,6 +57,13 @@
 #![deny(missing_docs)]
 #![cfg_attr(not(feature = "full"), allow(dead_code, reason = "the full build uses it"))]
 
+// A module may use only those listed before it, which `tests/suite/module_order.rs` checks.
+// - Support: text, table, error, files, host, panics, progress, statistics
+// - One run: exec, evidence, violations, findings, planted, determinism, overtime, case, reproduce,
+//   page, script
+// - Many runs: runner, shrinker, compare, curve, search, sweep, validate, exhaustive, explore, hunt
+// - Tests: assertions, replicated_log, property, replay, prop, essentials
+
 pub mod assertions;
 mod case;
 pub mod essentials;
@@ -94,9 +101,6 @@ pub mod exec;
 #[cfg(feature = "full")]
 #[doc(hidden)]
 pub mod files;
-#[cfg(feature = "grade")]
-#[doc(hidden)]
-pub mod grade;
 #[cfg(feature = "full")]
 #[doc(hidden)]
 pub mod host;

@@ -16,7 +16,7 @@ pub(crate) fn beside(file: &Path, text: &str, catalog: &[rehearsal_sim::catalog:
     if !cfg!(feature = "html") {
         return String::new();
     }
-    match crate::property::load_case(text, catalog) {
+    match crate::case::load_case(text, catalog) {
         Ok((entry, mut plan, seed)) => {
             let name = file.display().to_string();
             plan.scenario.clone_from(&name);

@@ -6,11 +6,10 @@ use std::io::Write as _;
 use rehearsal_scenarios::shrink::{Budget, Runner, ShrinkError, Shrunk, StopReason};
 use rehearsal_scenarios::{Loaded, Request, Variants, load_all, load_all_text, load_text};
 use rehearsal_sim::catalog::Entry;
-#[cfg(feature = "prop")]
-use rehearsal_sim::plan::FaultCheck;
 use rehearsal_sim::plan::{Plan, RunOptions};
 use rehearsal_sim::record::{Record, RunSummary, RunVerdict, Violation, ViolationKind};
 
+use crate::case::IN_MEMORY;
 use crate::case::{CaseOutcome, InconclusiveRuns, inconclusive_error, sets_bug_key};
 use crate::determinism::{self, REPEAT_INTERVAL};
 use crate::evidence::Totals;
@@ -22,9 +21,6 @@ use crate::{page, panics, violations};
 
 /// The environment variable that sets the shrinking budget of a failed test.
 const SHRINK_RUNS: &str = "REHEARSAL_SHRINK_RUNS";
-
-/// The name of a scenario that is given as text.
-const IN_MEMORY: &str = "the scenario below";
 
 /// Runs a scenario, given as text, with every seed and asserts its properties and expectations.
 ///
@@ -222,18 +218,6 @@ pub fn check_file(source: &str, seeds: impl IntoIterator<Item = u64>, catalog: &
     if let Err(failure) = result {
         panic!("{failure}");
     }
-}
-
-/// Loads a generated scenario and plans the run with its own seed.
-#[cfg(feature = "prop")]
-pub(crate) fn load_case(scenario: &str, catalog: &[Entry]) -> Result<(Entry, Plan, u64), String> {
-    let request = Request::of(IN_MEMORY);
-    let loaded = load_text(scenario.as_bytes(), &request, catalog)
-        .map_err(|report| format!("invalid scenario:\n{report}"))?;
-    let seed = loaded.plan.seed;
-    let mut plan = loaded.plan_for(seed).map_err(|report| report.to_string())?.into_owned();
-    *plan.fault_check_mut() = FaultCheck { is_generated: true, ..FaultCheck::default() };
-    Ok((loaded.entry, plan, seed))
 }
 
 /// Checks every point of the scenario's matrix, or the scenario itself if it has none. A counterexample

@@ -6,7 +6,7 @@
 use maud::{Markup, PreEscaped, html};
 use rehearsal_sim::record::Record;
 
-use crate::page::{parts, shell};
+use crate::html::{parts, shell};
 use crate::replay::{self, Replay};
 
 const STYLE: &str = include_str!("course.css");

@@ -6,11 +6,12 @@ use rehearsal_sim::record::RunVerdict;
 use crate::chart::axis::Axis;
 use crate::chart::xy::{self, Plot, Point, Series, Style};
 use crate::chart::{Figure, MAX_SERIES, Pen, Quantity, section};
-use crate::comparison::{Spread, Unit, format_value};
 use crate::export::{self, ExportedPlot};
+use crate::format::{Unit, format_value};
 use crate::format::{plural, rate};
-use crate::page::parts::{Headline, commands, scrollable};
-use crate::page::shell;
+use crate::html::parts::{Headline, commands, scrollable};
+use crate::html::shell;
+use crate::measure::Spread;
 
 /// The measurements at one load.
 #[derive(Debug)]

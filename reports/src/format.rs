@@ -4,8 +4,6 @@
 use rehearsal_sim::metrics::MetricDefinition;
 use rehearsal_sim::time::SimTime;
 
-use crate::comparison::{Unit, format_value};
-
 /// The no-break space, used between digit groups and before units.
 const NBSP: char = '\u{a0}';
 
@@ -266,6 +264,49 @@ fn long_span(secs: u64) -> String {
         3_600..172_800 => pair(secs / 3_600, "h", secs % 3_600 / 60, "min"),
         _ => pair(secs / 86_400, "d", secs % 86_400 / 3_600, "h"),
     }
+}
+
+/// The unit of a measure or metric.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Unit {
+    /// Operations per second.
+    Rate,
+    /// Nanoseconds.
+    Span,
+    /// A dimensionless count.
+    Count,
+}
+
+impl Unit {
+    /// The unit of a metric's scaled values. Not a stable API.
+    #[doc(hidden)]
+    pub fn of(metric: &MetricDefinition) -> Unit {
+        match metric.unit.ends_with("/s") {
+            _ if metric.is_duration() => Unit::Span,
+            true => Unit::Rate,
+            false => Unit::Count,
+        }
+    }
+}
+
+/// Formats a value for display, such as `1 250` or `12.4 ms`.
+pub(crate) fn format_value(unit: Unit, number: f64) -> String {
+    let text = match unit {
+        Unit::Span => span(round_to_u64(number.abs())),
+        // Counts also get decimals, because their means can be fractional.
+        Unit::Rate | Unit::Count => rate(number.abs()),
+    };
+    let is_zero = !text.contains(|digit| ('1'..='9').contains(&digit));
+    if number < 0.0 && !is_zero { format!("−{text}") } else { text }
+}
+
+#[expect(
+    clippy::cast_possible_truncation,
+    clippy::cast_sign_loss,
+    reason = "callers pass an absolute value"
+)]
+fn round_to_u64(number: f64) -> u64 {
+    libm::round(number) as u64
 }
 
 #[cfg(test)]

@@ -17,9 +17,15 @@
 
 #![deny(missing_docs)]
 
+// A module may use only those listed before it, which `tests/suite/module_order.rs` checks.
+// - Parts: format, trace, chart, measure, plot, html, export, agreement, distribution, grid,
+//   history_diagram, replay
+// - Pages: page, comparison, sweep, curve, recordings, index, gallery, course, compat
+
 pub mod agreement;
 mod chart;
 pub mod comparison;
+mod compat;
 #[doc(hidden)]
 pub mod course;
 #[doc(hidden)]
@@ -30,7 +36,9 @@ mod format;
 pub mod gallery;
 mod grid;
 pub mod history_diagram;
+mod html;
 pub mod index;
+mod measure;
 mod page;
 pub mod plot;
 #[doc(hidden)]
@@ -39,7 +47,8 @@ mod replay;
 pub mod sweep;
 pub mod trace;
 
-pub use page::{Reproduce, is_page, report, report_with, with_introduction};
+pub use html::is_page;
+pub use page::{Reproduce, report, report_with, with_introduction};
 pub use replay::{Replay, Side, side_by_side};
 
 // A former name, kept for compatibility.

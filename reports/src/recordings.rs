@@ -6,8 +6,8 @@ use rehearsal_sim::record::RunVerdict;
 
 use crate::chart::bars::{self, Bar};
 use crate::chart::{BLUE, Figure, Quantity, VERMILION, section};
-use crate::page::parts::{Headline, scrollable};
-use crate::page::shell;
+use crate::html::parts::{Headline, scrollable};
+use crate::html::shell;
 
 /// One metric of one scenario.
 #[derive(Clone, Debug)]

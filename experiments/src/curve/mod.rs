@@ -1,6 +1,10 @@
 //! Finds the highest constant load that a scenario sustains, and measures its latency up to there.
 //!
 //! `docs/guides/capacity.md` describes the method.
+//!
+//! If no processor, link or task has a cost, one seed first tries loads in steps of four, up to four
+//! times the scenario's rate and, for a workload, on to `MAX_WITHOUT_COST` operations per run. Unless
+//! it finds a queue, overload or doubled latency, the result is that no cost saturates.
 
 mod bottleneck;
 

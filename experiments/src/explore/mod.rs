@@ -9,8 +9,8 @@ use rehearsal_scenarios::Loaded;
 use rehearsal_sim::plan::RunOptions;
 use rehearsal_sim::record::{Record, RunVerdict};
 
+use crate::error::Failure as SearchError;
 use crate::evidence::Totals;
-use crate::guided::SearchError;
 use crate::planted::UNRELATED;
 use crate::runner::Options;
 

@@ -20,7 +20,8 @@ use crate::case::{CaseOutcome, InconclusiveRuns};
 use crate::determinism::is_repeatable;
 use crate::explore::engine::{Candidate, Observed, Search, Setup, Trial, random_schedule};
 use crate::overtime::may_recover;
-use crate::property::{Source, load_case};
+use crate::property::{Source};
+use crate::case::{load_case};
 
 /// A case gets further runs until it has simulated this many events for each abstract state reached
 /// so far and each ordered pair of message kinds. A complex protocol is therefore searched for longer

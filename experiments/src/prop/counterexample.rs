@@ -11,6 +11,7 @@ use super::run::Run;
 use super::search::Generated;
 use crate::case::CaseOutcome;
 use crate::property;
+use crate::case;
 
 pub(super) struct Counterexample {
     pub(super) violation: Box<Violation>,
@@ -52,7 +53,7 @@ impl Counterexample {
     /// from the result.
     pub(super) fn minimize(self, cases: u32, catalog: &[Entry]) -> TestFailure {
         let (property, is_repeatable) = (&self.violation.property, self.is_repeatable());
-        let seed = property::load_case(&self.text, catalog).map_or(0, |(.., seed)| seed);
+        let seed = case::load_case(&self.text, catalog).map_or(0, |(.., seed)| seed);
         let budget = property::budget(&self.violation, self.control.is_some());
         let shrink = || {
             let loaded =

@@ -7,6 +7,7 @@ use rehearsal_sim::record::{Record, RunSummary};
 use crate::case::CaseOutcome;
 use crate::overtime::{Overtime, continue_stalled, violates_progress};
 use crate::property::{self, Source};
+use crate::case;
 
 pub(super) struct Run {
     pub(super) entry: Entry,
@@ -20,7 +21,7 @@ pub(super) struct Run {
 impl Run {
     /// Loads and runs a scenario. If it is invalid, the error contains the diagnostics.
     pub(super) fn of(text: &str, catalog: &[Entry], is_traced: bool) -> Result<Run, String> {
-        let (entry, mut plan, seed) = property::load_case(text, catalog)?;
+        let (entry, mut plan, seed) = case::load_case(text, catalog)?;
         let trace_rows = if is_traced { RunOptions::TRACED.trace_rows } else { 0 };
         let mut record = (entry.run)(&plan, seed, &RunOptions { trace_rows, ..RunOptions::QUIET });
         // Tracing calls `Protocol::view`, whose panics must not change the verdict.

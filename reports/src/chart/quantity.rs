@@ -3,8 +3,8 @@
 use rehearsal_sim::metrics::{MetricDefinition, is_span};
 
 use super::table::Cell;
-use crate::comparison::{Unit, format_value};
 use crate::format::capitalize;
+use crate::format::{Unit, format_value};
 
 #[derive(Clone, Debug)]
 pub(crate) struct Quantity {

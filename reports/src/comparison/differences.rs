@@ -2,14 +2,15 @@
 
 use maud::{Markup, html};
 
-use super::measure::{MEASURES, Unit, format_value};
 use crate::chart::axis::Axis;
 use crate::chart::bars::{self, Bar};
 use crate::chart::table::{Cell, Table};
 use crate::chart::{BLUE, Figure, GREY};
 use crate::format;
+use crate::format::{Unit, format_value};
 use crate::grid::Grid;
-use crate::page::parts::scrollable;
+use crate::html::parts::scrollable;
+use crate::measure::MEASURES;
 
 /// The paired difference in one measure between candidates A and B.
 #[derive(Clone, Debug, PartialEq)]
@@ -66,12 +67,6 @@ impl Verdict {
             Verdict::Lower => "lower",
             Verdict::TooFew => "too few seeds",
         }
-    }
-
-    // A former name, kept for compatibility.
-    #[doc(hidden)]
-    pub fn words(self) -> &'static str {
-        self.label()
     }
 }
 

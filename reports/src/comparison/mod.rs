@@ -3,24 +3,23 @@
 
 mod answer;
 mod differences;
-mod measure;
 mod overlay;
 mod page;
 mod tables;
 
 use std::collections::BTreeMap;
-use std::fmt;
-use std::sync::Arc;
 
 use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::record::{CurvePoint, FaultBand, Record, RunSummary, RunVerdict, Series};
 
+pub use crate::format::Unit;
+pub use crate::grid::{Axis, Theory};
 use crate::grid::{Grid, GridPoint, Load};
-use crate::page::outcomes::Outcomes;
+pub use crate::html::outcomes::Failure;
+use crate::html::outcomes::Outcomes;
+pub use crate::measure::{MEASURES, Measure, Spread, measure};
 
 pub use differences::{Difference, Interval, Verdict};
-pub(crate) use measure::format_value;
-pub use measure::{MEASURES, Measure, Spread, Unit, measure};
 pub use page::{comparison, plots};
 
 /// The input for a comparison page: the variants and their results.
@@ -49,30 +48,6 @@ pub struct Comparison {
     pub differences: Vec<Difference>,
     /// The command that regenerates this page.
     pub command: String,
-}
-
-/// An axis of a matrix.
-#[derive(Clone, Debug)]
-pub struct Axis {
-    /// The key of the setting that varies, such as `workload.rate`.
-    pub key: String,
-    /// The setting's values, as text.
-    pub values: Vec<String>,
-}
-
-/// A theoretical prediction for one measure.
-#[derive(Clone)]
-pub struct Theory {
-    /// The measure's key, such as `mean_ns`.
-    pub key: &'static str,
-    /// Maps a value of the axis to the predicted value, if there is one.
-    pub of: Arc<dyn Fn(f64) -> Option<f64> + Send + Sync>,
-}
-
-impl fmt::Debug for Theory {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Theory").field("key", &self.key).finish_non_exhaustive()
-    }
 }
 
 /// One matrix point or candidate, with the results of its runs.
@@ -133,19 +108,6 @@ impl TimeSeries {
     fn is_output(&self) -> bool {
         self.series.called.is_empty() && !self.series.ok.is_empty()
     }
-}
-
-/// A run that did not pass.
-#[derive(Clone, Debug)]
-pub struct Failure {
-    /// The run's seed.
-    pub seed: u64,
-    /// Whether the run failed or was inconclusive.
-    pub verdict: RunVerdict,
-    /// A description of the violation, or of the inconclusive check.
-    pub what: String,
-    /// The command that reproduces the run.
-    pub reproduce: String,
 }
 
 impl Variant {

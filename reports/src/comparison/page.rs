@@ -6,9 +6,9 @@ use super::{Comparison, Failure, Variant, differences, overlay, tables};
 use crate::chart::{Figure, section};
 use crate::export::{self, ExportedPlot};
 use crate::grid::Grid;
-use crate::page::outcomes::{Outcomes, failure_card};
-use crate::page::parts::commands;
-use crate::page::shell;
+use crate::html::outcomes::{Outcomes, failure_card};
+use crate::html::parts::commands;
+use crate::html::shell;
 
 const MAX_FAILURES: usize = 20;
 const MAX_FAILURES_PER_VARIANT: usize = 3;

@@ -7,7 +7,7 @@ use rehearsal_sim::metrics::{MetricDefinitions, NO_DATA};
 
 use crate::format::{capitalize, scaled, tooltip};
 use crate::grid::Grid;
-use crate::page::parts::scrollable;
+use crate::html::parts::scrollable;
 
 /// The table is omitted if there are more variants than this.
 const MAX_COLUMNS: usize = 8;

@@ -17,7 +17,8 @@ pub use diagram::diagram;
 pub use intro::{Intro, with_intro};
 pub use page::index;
 
-use crate::comparison::{Spread, Unit};
+use crate::format::Unit;
+use crate::measure::Spread;
 
 /// The content of the index page, including the results of all runs.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -103,12 +104,6 @@ impl DemoOutcome {
     pub fn is_expected(&self) -> bool {
         matches!(self, DemoOutcome::Held | DemoOutcome::Broke(_))
     }
-
-    // A former name, kept for compatibility.
-    #[doc(hidden)]
-    pub fn is_right(&self) -> bool {
-        self.is_expected()
-    }
 }
 
 /// A named measurement, for a single run or for each point of a matrix.
@@ -152,7 +147,7 @@ impl Value {
     fn format(&self) -> String {
         self.number.map_or_else(
             || NO_DATA.to_owned(),
-            |number| crate::comparison::format_value(self.unit, number),
+            |number| crate::format::format_value(self.unit, number),
         )
     }
 }

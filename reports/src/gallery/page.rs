@@ -4,7 +4,7 @@ use maud::{Markup, html};
 
 use super::{Demo, DemoOutcome, DemoRun, Gallery, Measurement, Topic, bars, picture};
 use crate::format::plural;
-use crate::page::shell;
+use crate::html::shell;
 
 const STYLE: &str = include_str!("gallery.css");
 

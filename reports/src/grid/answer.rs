@@ -3,8 +3,8 @@
 use rehearsal_core::sort::CompactSort;
 
 use super::{Grid, GridPoint};
-use crate::comparison::Spread;
 use crate::format::{self, plural};
+use crate::measure::Spread;
 
 /// The points with the lowest and the highest median of a measure.
 struct Extremes<'a> {

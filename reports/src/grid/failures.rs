@@ -6,7 +6,7 @@ use maud::{Markup, html};
 
 use super::Grid;
 use crate::format::{count, plural};
-use crate::page::outcomes::Outcomes;
+use crate::html::outcomes::Outcomes;
 
 /// Maximum number of points that are described in full. A further failing point is described only
 /// if it violates a property that has not been listed yet.

@@ -4,10 +4,10 @@ use rehearsal_core::quantity;
 use rehearsal_core::sort::CompactSort;
 use rehearsal_sim::time::{Span, SpanRange};
 
+use super::Axis;
 use super::Grid;
 use crate::chart::Quantity;
 use crate::chart::axis::real;
-use crate::comparison::Axis;
 
 const RATE: &str = "workload.rate";
 

@@ -17,8 +17,10 @@ use rehearsal_sim::metrics::MetricDefinitions;
 
 pub(crate) use self::overload::Load;
 use crate::chart::Quantity;
-use crate::comparison::{Axis, Spread, Theory};
-use crate::page::outcomes::Outcomes;
+use crate::html::outcomes::Outcomes;
+use crate::measure::Spread;
+use std::fmt;
+use std::sync::Arc;
 
 pub(crate) const THROUGHPUT: &str = "active_ok_per_s";
 pub(crate) const OUTPUT: &str = "output_per_s";
@@ -237,5 +239,29 @@ impl Grid<'_> {
         } else {
             format!("{short} = {value}")
         }
+    }
+}
+
+/// An axis of a matrix.
+#[derive(Clone, Debug)]
+pub struct Axis {
+    /// The key of the setting that varies, such as `workload.rate`.
+    pub key: String,
+    /// The setting's values, as text.
+    pub values: Vec<String>,
+}
+
+/// A theoretical prediction for one measure.
+#[derive(Clone)]
+pub struct Theory {
+    /// The measure's key, such as `mean_ns`.
+    pub key: &'static str,
+    /// Maps a value of the axis to the predicted value, if there is one.
+    pub of: Arc<dyn Fn(f64) -> Option<f64> + Send + Sync>,
+}
+
+impl fmt::Debug for Theory {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Theory").field("key", &self.key).finish_non_exhaustive()
     }
 }

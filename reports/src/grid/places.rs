@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use rehearsal_sim::metrics::places::{CALLS, P50, P99};
 
 use super::Grid;
-use crate::page::parts::scrollable;
+use crate::html::parts::scrollable;
 
 const TITLE: &str = "Latency by client location";
 

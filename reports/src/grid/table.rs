@@ -4,8 +4,8 @@ use maud::{Markup, html};
 use rehearsal_sim::metrics::{NO_DATA, places};
 
 use super::{Grid, GridPoint, OF_OUTPUT, THROUGHPUT};
-use crate::comparison::Spread;
-use crate::page::parts::scrollable;
+use crate::html::parts::scrollable;
+use crate::measure::Spread;
 
 const MEASURES: [&str; 8] =
     [THROUGHPUT, "p50_ns", "mean_ns", "p99_ns", "p999_ns", "unavailable_ns", "failed", "unknown"];

@@ -5,8 +5,8 @@ use rehearsal_sim::check::{Explanation, Verdict};
 use rehearsal_sim::record::RunVerdict;
 
 use super::{Labels, draw};
-use crate::page::parts::{Headline, tile};
-use crate::page::shell;
+use crate::html::parts::{Headline, tile};
+use crate::html::shell;
 
 /// A statistic that is shown as a tile at the top of the page.
 #[derive(Clone, Debug)]

@@ -10,7 +10,7 @@ use rehearsal_core::sort::CompactSort;
 use rehearsal_sim::record::{RunSummary, RunVerdict};
 
 use crate::format::{count, plural};
-use crate::page::shell;
+use crate::html::shell;
 
 const INDEX_STYLE: &str = include_str!("index.css");
 /// Sorts a table when a column header is clicked. The rest of the page works without JavaScript.

@@ -4,8 +4,8 @@ use maud::{Markup, html};
 use rehearsal_sim::metrics::MetricDefinitions;
 use rehearsal_sim::record::{Record, Recovery, Work, WorkUnit};
 
-use super::parts::{Headline, tile};
 use crate::format::{count, metric, rate, span};
+use crate::html::parts::{Headline, tile};
 
 pub(crate) fn verdict(record: &Record) -> Markup {
     let head = &record.head;

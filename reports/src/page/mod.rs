@@ -1,25 +1,21 @@
-//! The report of one run, and the HTML skeleton that all pages share.
+//! The report of one run.
 
 mod answer;
 mod checks;
 mod head;
 mod introduction;
-pub(crate) mod outcomes;
-pub(crate) mod parts;
 mod tables;
 mod violation;
 
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{Markup, html};
 use rehearsal_sim::record::Record;
 use serde::{Deserialize, Serialize};
 
 pub use self::introduction::with_introduction;
 use crate::format;
+use crate::html::{parts, shell};
 use crate::plot::{self, Position};
 use crate::replay::{self, Replay};
-
-/// The style sheet of all pages, for light and dark mode.
-const STYLE: &str = include_str!("style.css");
 
 /// A report with at most this many operations starts with its replay.
 const FEW_OPERATIONS: u64 = 10;
@@ -71,36 +67,6 @@ pub fn report_with(record: &Record, reproduce: &Reproduce, replay: &Replay) -> S
     };
     let style = if replay.is_empty() { "" } else { replay::STYLE };
     shell(&title, &head.version, style, &body)
-}
-
-const GENERATOR: &str = "rehearsal ";
-
-/// Wraps `body` in a complete HTML document. `version` is the version that produced the results,
-/// and `style` is appended to the shared style sheet.
-pub(crate) fn shell(title: &str, version: &str, style: &str, body: &Markup) -> String {
-    let page = html! {
-        (DOCTYPE)
-        html lang="en" {
-            head {
-                meta charset="utf-8";
-                meta name="viewport" content="width=device-width, initial-scale=1";
-                meta name="color-scheme" content="light dark";
-                meta name="generator" content=(format!("{GENERATOR}{version}"));
-                link rel="icon" href="data:,";
-                title { (title) }
-                style { (PreEscaped(STYLE)) (PreEscaped(crate::chart::theme())) (PreEscaped(style)) }
-            }
-            body { (body) }
-        }
-    };
-    page.into_string()
-}
-
-/// Whether `text` is a page that any version of rehearsal generated, and that is therefore safe to
-/// overwrite. Only the first kilobyte is searched.
-pub fn is_page(text: &[u8]) -> bool {
-    let mark = format!("<meta name=\"generator\" content=\"{GENERATOR}");
-    text.windows(mark.len()).take(1_024).any(|window| window == mark.as_bytes())
 }
 
 fn commands(reproduce: &Reproduce) -> Markup {

@@ -5,7 +5,7 @@ use rehearsal_sim::record::{Record, Row};
 
 use super::{Replay, SCRIPT, STYLE, run};
 use crate::format::{count, instant};
-use crate::page::shell;
+use crate::html::shell;
 use crate::trace::sentence;
 
 /// One of the two runs on a side-by-side page.

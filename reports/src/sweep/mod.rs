@@ -9,14 +9,15 @@ use rehearsal_sim::metrics::{MetricDefinition, MetricDefinitions, NO_DATA};
 pub use self::matrix::MatrixSweep;
 use crate::chart::bars::{self, Bar};
 use crate::chart::{Figure, Quantity, section};
-use crate::comparison::{Failure, Spread};
+use crate::comparison::Failure;
 use crate::export::{self, ExportedPlot};
 use crate::format::{self, count, plural};
 use crate::grid::{self, END_TO_END, OUTPUT};
-pub use crate::page::outcomes::Outcomes;
-use crate::page::outcomes::failure_card;
-use crate::page::parts::{commands, scrollable, tile};
-use crate::page::shell;
+pub use crate::html::outcomes::Outcomes;
+use crate::html::outcomes::failure_card;
+use crate::html::parts::{commands, scrollable, tile};
+use crate::html::shell;
+use crate::measure::Spread;
 
 /// Maximum number of failed or inconclusive seeds that the page lists.
 const MAX_SEEDS: usize = 200;

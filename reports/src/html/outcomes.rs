@@ -7,7 +7,6 @@ use rehearsal_sim::invariant::Evidence;
 use rehearsal_sim::record::{Measured, RunSummary, RunVerdict, Warning};
 
 use super::parts::{Headline, commands, scrollable};
-use crate::comparison::Failure;
 use crate::format::{count, plural};
 
 /// The results of many runs.
@@ -173,4 +172,17 @@ pub(crate) fn failure_card(run: &Failure, point: &str, minimal: &str) -> Markup 
             (commands(&[("reproduce", &run.reproduce), ("minimal", minimal)]))
         }
     }
+}
+
+/// A run that did not pass.
+#[derive(Clone, Debug)]
+pub struct Failure {
+    /// The run's seed.
+    pub seed: u64,
+    /// Whether the run failed or was inconclusive.
+    pub verdict: RunVerdict,
+    /// A description of the violation, or of the inconclusive check.
+    pub what: String,
+    /// The command that reproduces the run.
+    pub reproduce: String,
 }

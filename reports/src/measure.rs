@@ -6,7 +6,7 @@ use rehearsal_sim::record::RunSummary;
 
 use crate::chart::axis::real;
 use crate::chart::xy::Point;
-use crate::format;
+use crate::format::Unit;
 
 /// A quantity that is computed for every run, such as throughput or p99 latency.
 #[derive(Clone, Copy, Debug)]
@@ -20,29 +20,6 @@ pub struct Measure {
     /// Extracts the value from a run. Returns `None` if it is undefined, as latency is when no
     /// operation succeeded.
     pub of: fn(&RunSummary) -> Option<f64>,
-}
-
-/// The unit of a measure or metric.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Unit {
-    /// Operations per second.
-    Rate,
-    /// Nanoseconds.
-    Span,
-    /// A dimensionless count.
-    Count,
-}
-
-impl Unit {
-    /// The unit of a metric's scaled values. Not a stable API.
-    #[doc(hidden)]
-    pub fn of(metric: &MetricDefinition) -> Unit {
-        match metric.unit.ends_with("/s") {
-            _ if metric.is_duration() => Unit::Span,
-            true => Unit::Rate,
-            false => Unit::Count,
-        }
-    }
 }
 
 /// The measures of operations in the JSON output of matrices and comparisons.
@@ -137,26 +114,6 @@ impl Spread {
         };
         Some(Spread { p5: at(5)?, median: at(50)?, p95: at(95)? })
     }
-}
-
-/// Formats a value for display, such as `1 250` or `12.4 ms`.
-pub(crate) fn format_value(unit: Unit, number: f64) -> String {
-    let text = match unit {
-        Unit::Span => format::span(round_to_u64(number.abs())),
-        // Counts also get decimals, because their means can be fractional.
-        Unit::Rate | Unit::Count => format::rate(number.abs()),
-    };
-    let is_zero = !text.contains(|digit| ('1'..='9').contains(&digit));
-    if number < 0.0 && !is_zero { format!("−{text}") } else { text }
-}
-
-#[expect(
-    clippy::cast_possible_truncation,
-    clippy::cast_sign_loss,
-    reason = "callers pass an absolute value"
-)]
-fn round_to_u64(number: f64) -> u64 {
-    libm::round(number) as u64
 }
 
 #[cfg(test)]
