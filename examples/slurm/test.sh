@@ -1,6 +1,10 @@
 #!/bin/bash
 # Tests sweep.sbatch on a temporary one-node Slurm cluster: requeues a running task, merges the shards
-# and compares the result with an unsharded sweep. See docs/guides/sharding.md.
+# and compares the result with an unsharded sweep.
+# The cluster has its own network namespace, so the test runs as root, outside CI:
+#
+#   apt-get install --no-install-recommends slurmctld slurmd slurm-client munge iproute2
+#   examples/slurm/test.sh target/release/rehearsal
 set -euo pipefail
 
 REHEARSAL=$(realpath "${1:?usage: test.sh EXECUTABLE [SEEDS]}")

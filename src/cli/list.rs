@@ -345,9 +345,8 @@ fn properties(catalog: &[Entry]) -> Vec<Item> {
 
 fn bugs(entry: &Entry) -> impl Iterator<Item = Item> {
     (entry.bugs)().into_iter().map(|bug| {
-        let id = bug.id.map(|id| format!(" ({id})")).unwrap_or_default();
         let text = format!(
-            "  {}{id}\n      {}\n      violates {}; {DIM}{}{PLAIN}\n",
+            "  {}\n      {}\n      violates {}; {DIM}{}{PLAIN}\n",
             with_aliases(&[bug.slug], entry.vocabulary().bugs),
             bug.sentence,
             alias(entry.vocabulary().properties, bug.property).unwrap_or(bug.property),

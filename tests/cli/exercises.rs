@@ -10,7 +10,7 @@ use rayon::prelude::*;
 use rehearsal::protocols::catalog::CATALOG;
 use rehearsal::scenarios::exercise::{self, Allowed, Exercise, Kind, Task, quantity};
 use rehearsal::sim::record::RunVerdict;
-use rehearsal_experiments::grade::grade;
+use rehearsal_teaching::grade::grade;
 use serde_json::{Map, Value, json};
 
 use crate::cli::grade::{solution, tasks};

@@ -37,21 +37,14 @@ fn simulated_sources() -> Vec<(String, String)> {
 }
 
 #[test]
-fn lower_layers_do_not_import_the_engine() {
-    for (path, source) in sources("sim/src") {
-        let is_above = path.starts_with("sim/src/simulation/") || path == "sim/src/catalog.rs";
-        let imports = code(&source).any(|(_, line)| line.contains("crate::simulation"));
-        assert!(is_above || !imports, "{path} imports the engine");
-    }
-}
-
-#[test]
-fn the_store_and_the_formats_do_not_print() {
+fn the_store_the_formats_and_the_grader_do_not_print() {
     let prints = |line: &str| {
         ["print!(", "println!(", "io::stdout", "io::stderr"].iter().any(|call| line.contains(call))
     };
     assert!(prints("eprintln!(\"{error}\");") && !prints("if is_stdout(path) {"));
-    for (path, source) in ["reports/store/src", "sim/formats/src"].into_iter().flat_map(sources) {
+    for (path, source) in
+        ["experiments/store/src", "sim/formats/src", "teaching/src"].into_iter().flat_map(sources)
+    {
         assert_eq!(code(&source).find(|(_, line)| prints(line)), None, "{path} prints");
     }
 }
@@ -266,7 +259,33 @@ fn with_nodes() -> Vec<Entry> {
 
 #[test]
 fn the_scenario_reference_is_up_to_date() {
-    golden("docs/reference/scenario-reference.md", &rehearsal::scenarios::reference(&with_nodes()));
+    let pages = rehearsal::scenarios::reference_pages(&with_nodes());
+    for (file, text) in &pages {
+        golden(&format!("docs/reference/scenario/{file}"), text);
+    }
+    assert_eq!(files("docs/reference/scenario").len(), pages.len(), "remove the stale pages");
+}
+
+#[test]
+fn the_list_of_checks_is_up_to_date() {
+    let mut page = "# Bundled checks\n\nThis page is generated from `scenarios/validation/`, whose files cite their sources.\n\
+                    `rehearsal validate ID` runs a check and prints its source, figures and bands. \
+                    [Validation](validation.md) has the method.\n"
+        .to_owned();
+    let mut last_topic = "";
+    for file in rehearsal::scenarios::library::CHECKS {
+        let topic = file.name.split('/').rev().nth(1).expect("a check has a topic");
+        if topic != std::mem::replace(&mut last_topic, topic) {
+            page += &format!("\n## {topic}\n\n");
+        }
+        let check: serde_json::Value = toml::from_str(file.text).unwrap();
+        let text = |key: &str| Some(check[key].as_str()?.trim().replace('\n', "\n  "));
+        let difference =
+            text("difference").map(|text| format!(". **Differs from its source:**\n  {text}"));
+        let (id, title) = (text("check").unwrap(), text("title").unwrap());
+        page += &format!("- {id}: {title}{}\n", difference.unwrap_or_default());
+    }
+    golden("docs/reference/checks.md", &page);
 }
 
 #[test]

@@ -86,3 +86,32 @@ fn the_script_reference_lists_every_command() {
         assert!(page.contains(&format!("| `{usage}` |")), "`{usage}` is missing");
     }
 }
+
+/// These pages are generated tables for look-up, which nobody reads from start to end.
+const GENERATED: [&str; 4] = ["scenario", "faults.md", "planted-bugs.md", "checks.md"];
+
+#[test]
+fn the_manual_stays_short() {
+    let mut total = 0;
+    for (path, text) in documents() {
+        let words = text.split_whitespace().count();
+        let is_generated =
+            GENERATED.iter().any(|name| path.starts_with(root().join("docs/reference").join(name)));
+        assert!(is_generated || words <= 2_000, "{} has {words} words", path.display());
+        total += if path.starts_with(root().join("docs")) { words } else { 0 };
+    }
+    assert!(total <= 120_000, "docs/ has {total} words");
+}
+
+#[test]
+fn the_index_links_to_every_page() {
+    let index = std::fs::read_to_string(root().join("docs/README.md")).unwrap();
+    for (path, _) in documents() {
+        let Ok(page) = path.strip_prefix(root().join("docs")) else { continue };
+        let page = page.to_string_lossy().replace('\\', "/");
+        let has_own_index = ["README.md", "decisions/", "reference/scenario/"]
+            .iter()
+            .any(|it| page.starts_with(it));
+        assert!(has_own_index || index.contains(&format!("]({page})")), "the index omits {page}");
+    }
+}

@@ -15,11 +15,11 @@ use crate::suite::support::{plan_of, root};
 /// The planted bugs that `rehearsal hunt` does not detect.
 const NOT_FOUND: [&str; 2] = ["timeout-drawn-once", "vote-keeps-timer"];
 
-/// Reads the table that `rehearsal hunt --out docs/reference` writes, keyed by bug.
+/// Reads the table, keyed by bug.
 fn rows() -> BTreeMap<String, Value> {
     let path = root().join("docs/reference/planted-bugs.json");
     let text =
-        std::fs::read_to_string(&path).expect("`rehearsal hunt --out docs/reference` writes it");
+        std::fs::read_to_string(&path).expect("docs/guides/hunting.md shows how to write it");
     let table: Value = serde_json::from_str(&text).expect("it is JSON");
     let rows = table["rows"].as_array().expect("it has rows").iter();
     rows.map(|row| (row["bug"].as_str().expect("a name").to_owned(), row.clone())).collect()

@@ -20,6 +20,7 @@ mod kafka_cases;
 mod kafka_results;
 mod limits;
 mod markdown;
+mod module_order;
 mod negative_controls;
 #[cfg(unix)]
 mod newcomer;

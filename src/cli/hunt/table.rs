@@ -1,7 +1,5 @@
 //! Formats the results of a hunt as a terminal table, Markdown or JSON.
 
-use std::fmt::Write as _;
-
 use rehearsal_experiments::hunt::{Outcome, Row};
 use rehearsal_experiments::statistics::{Proportion, Ratio};
 use rehearsal_experiments::table;
@@ -48,15 +46,6 @@ fn caught(row: &Row, quote: &str) -> String {
     };
     let word = |(name, seeds): &&(String, u64)| format!("{quote}{name}{quote}{}", count(*seeds));
     labelled(row.labels, &all.iter().map(word).collect::<Vec<_>>().join(", "))
-}
-
-/// A sentence that names the bug's documented property, if only other properties detected the bug.
-fn expected_property_note(row: &Row) -> String {
-    let is_expected = |(name, _): &(String, u64)| name == row.expected;
-    match row.outcome == Outcome::Found && !row.caught_by.iter().any(is_expected) {
-        true => format!(" It can also violate `{}`.", labelled(row.labels, row.expected)),
-        false => String::new(),
-    }
 }
 
 fn kind(row: &Row) -> &'static str {
@@ -152,7 +141,8 @@ impl Table {
         });
         let mut out = format!(
             "# Planted bugs\n\n\
-             Planted bugs test the checkers. Each row is one bug, run with seeds {from}..{to} of its scenario.\n\n\
+             Planted bugs test the checkers. Each row is one bug, run with seeds {from}..{to} of its scenario.\n\
+             `rehearsal list bugs` describes them.\n\n\
              - Caught by: the violated properties, with seed counts if there are several.\n\
              - Found in: the detection rate, with its 99 % Wilson interval.\n\
              - Executions: how often the faulty code ran, over all seeds.\n\
@@ -170,12 +160,6 @@ impl Table {
                 cells[name] = format!("`{}`", cells[name]);
             }
             out += &line(cells.iter().map(String::as_str).collect());
-        }
-        out.push('\n');
-        for row in &self.rows {
-            let id = row.id.map(|id| format!(" ({id})")).unwrap_or_default();
-            let known = expected_property_note(row);
-            let _ = writeln!(out, "- `{}`{id}: {}. {}.{known}", row.bug, row.sentence, row.source);
         }
         out
     }

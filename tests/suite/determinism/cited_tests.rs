@@ -61,7 +61,7 @@ fn assert_tests_exist(page: &str) -> usize {
 
 #[test]
 fn every_determinism_rule_names_tests_that_exist() {
-    let page = fs::read_to_string(root().join("docs/guides/determinism.md")).unwrap();
+    let page = fs::read_to_string(root().join("tests/suite/determinism/README.md")).unwrap();
     let rows = assert_tests_exist(&page);
     assert!(rows >= 20, "{rows} rows were found");
 }

@@ -1,4 +1,4 @@
-//! A scenario and a seed determine a run. `docs/guides/determinism.md` lists the rules and their tests.
+//! A scenario and a seed determine a run. `README.md` lists the rules and their tests.
 
 mod arrivals;
 mod cited_tests;

@@ -1,6 +1,6 @@
 """Computes the simulator's metrics from the clients' events and the final logs.
 
-docs/systems/kafka.md defines them. Times are nanoseconds since the start of the run.
+`rehearsal list metrics kafka` defines them. Times are nanoseconds since the start of the run.
 """
 
 from collections import Counter, defaultdict
