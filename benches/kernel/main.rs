@@ -68,9 +68,10 @@ fn names() -> Vec<&'static str> {
 }
 
 fn filter(text: &str) -> Result<String, String> {
-    match names().iter().any(|name| name.contains(text)) {
-        true => Ok(text.to_owned()),
-        false => Err(format!("no row has that in its name; there are {}", names().join(", "))),
+    if names().iter().any(|name| name.contains(text)) {
+        Ok(text.to_owned())
+    } else {
+        Err(format!("no row has that in its name; there are {}", names().join(", ")))
     }
 }
 
@@ -193,11 +194,10 @@ fn bench(options: &Options) {
         outcome.bytes_per_pending_message = ok_or_note(Pending::Messages.bytes());
         outcome.bytes_per_pending_timer = ok_or_note(Pending::Timers.bytes());
     }
-    match options.json {
-        true => {
-            print_line(&serde_json::to_string(&outcome).expect("the results serialize to JSON"));
-        }
-        false => outcome.notes(),
+    if options.json {
+        print_line(&serde_json::to_string(&outcome).expect("the results serialize to JSON"));
+    } else {
+        outcome.notes();
     }
 }
 

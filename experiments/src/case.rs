@@ -51,9 +51,10 @@ impl CaseOutcome {
             Some(violation) if is_search => {
                 let control = planted::control((entry, plan), head, violation, &RunOptions::QUIET)
                     .expect("the engine catches panics of the protocol");
-                match control.is_detection() {
-                    true => CaseOutcome::Violated(violation.clone().into(), Some(control)),
-                    false => CaseOutcome::Unrelated,
+                if control.is_detection() {
+                    CaseOutcome::Violated(violation.clone().into(), Some(control))
+                } else {
+                    CaseOutcome::Unrelated
                 }
             }
             Some(violation) => CaseOutcome::Violated(violation.clone().into(), None),

@@ -9,8 +9,7 @@ use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::{Plan, RunOptions};
 use rehearsal_sim::record::{Record, RunSummary, RunVerdict, Violation, ViolationKind};
 
-use crate::case::IN_MEMORY;
-use crate::case::{CaseOutcome, InconclusiveRuns, inconclusive_error, sets_bug_key};
+use crate::case::{CaseOutcome, IN_MEMORY, InconclusiveRuns, inconclusive_error, sets_bug_key};
 use crate::determinism::{self, REPEAT_INTERVAL};
 use crate::evidence::Totals;
 use crate::overtime::{Overtime, continue_stalled, violates_progress};

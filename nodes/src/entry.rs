@@ -18,8 +18,7 @@ use crate::failure::Failure;
 use crate::nemesis::Nemesis;
 use crate::program::Program;
 use crate::protocol::Node;
-use crate::session::FINAL_READS;
-use crate::session::Session;
+use crate::session::{FINAL_READS, Session};
 use crate::workload::{AVAILABLE, VALID_HISTORY};
 use crate::{lag, logs};
 
@@ -38,7 +37,9 @@ fn prepare(plan: &Plan, seed: u64, is_real_time: bool) -> (Plan, Rc<Session>) {
         Some(workload) if config.random_partitions => Nemesis::random(&plan, workload, seed),
         _ => None,
     };
-    nemesis.iter().for_each(|nemesis| nemesis.apply(&mut plan));
+    if let Some(nemesis) = &nemesis {
+        nemesis.apply(&mut plan);
+    }
     allow_unmet_faults(&mut plan);
     if config.workload.is_some_and(Workload::has_final_reads) {
         let end = SimTime(plan.duration.0);
@@ -94,7 +95,9 @@ fn adjust(record: &mut Record, session: &Session) {
     }
     if session.workload != Workload::LinKv {
         // Other workloads rarely have a replicated log, so its checks are not missing.
-        log_facts::INVARIANTS.iter().for_each(|it| record.head.omit_if_unexercised(it.name));
+        for it in log_facts::INVARIANTS {
+            record.head.omit_if_unexercised(it.name);
+        }
     }
     let has_lagged = session.pacer.lagged_badly(Span(record.head.virtual_ns));
     let failure = session.failure.get().map(|(failure, _)| failure);

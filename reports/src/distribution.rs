@@ -38,9 +38,10 @@ pub fn draw(plot: &Distribution) -> Option<String> {
     }
     let values = xy::x_values(&series);
     extent(values.iter().copied())?;
-    let x = match plot.is_span {
-        true => Axis::auto(Quantity::duration(&plot.measure), &values),
-        false => Axis::from_zero(Quantity::new(&plot.measure, ""), &values),
+    let x = if plot.is_span {
+        Axis::auto(Quantity::duration(&plot.measure), &values)
+    } else {
+        Axis::from_zero(Quantity::new(&plot.measure, ""), &values)
     };
     let y = Axis::from_zero(Quantity::new("Cumulative probability", ""), &[0.5, 1.0]);
     let figure = Plot { x: &x, y: &y, series: &series, flag: "" }.draw().titled(&plot.about, "");

@@ -372,4 +372,13 @@ mod tests {
         assert_eq!(fit("n1 n2 | n3 n4 n5", 60.0, 12.0).as_deref(), Some("n1 n2…"));
         assert_eq!(fit("partition", 12.0, 12.0), None);
     }
+
+    #[test]
+    fn numbers_carry_their_unit_and_sign() {
+        let plain = |unit, number| format_value(unit, number).replace('\u{a0}', " ");
+        assert_eq!(plain(Unit::Span, -1_230_000.4), "−1.23 ms");
+        assert_eq!(plain(Unit::Rate, 499.95), "500");
+        assert_eq!(plain(Unit::Count, -1234.0), "−1 234");
+        assert_eq!(plain(Unit::Count, -0.001), "0");
+    }
 }

@@ -128,13 +128,4 @@ mod tests {
         assert_eq!(of(10), Some(Spread { p5: 1.0, median: 5.0, p95: 10.0 }));
         assert_eq!(of(100), Some(Spread { p5: 5.0, median: 50.0, p95: 95.0 }));
     }
-
-    #[test]
-    fn numbers_carry_their_unit_and_sign() {
-        let plain = |unit, number| format_value(unit, number).replace('\u{a0}', " ");
-        assert_eq!(plain(Unit::Span, -1_230_000.4), "−1.23 ms");
-        assert_eq!(plain(Unit::Rate, 499.95), "500");
-        assert_eq!(plain(Unit::Count, -1234.0), "−1 234");
-        assert_eq!(plain(Unit::Count, -0.001), "0");
-    }
 }

@@ -127,10 +127,8 @@ fn bounds(loaded: &Loaded) -> Bounds {
 /// Formats a value as TOML without whitespace.
 fn compact_toml(value: &Value) -> String {
     let escaped = |text: String| -> String {
-        let escape = |c: char| match c.is_whitespace() {
-            true => format!("\\u{:04x}", u32::from(c)),
-            false => c.into(),
-        };
+        let escape =
+            |c: char| if c.is_whitespace() { format!("\\u{:04x}", u32::from(c)) } else { c.into() };
         text.chars().map(escape).collect()
     };
     match value {

@@ -154,7 +154,9 @@ pub fn faults(catalog: &[Entry]) -> String {
     table(&mut page, &root, rows(&root, fault, &Value::Null, "", &is_filter));
     for (family, kinds) in FAMILIES {
         page.push_str(&format!("\n## {family}\n"));
-        kinds.iter().for_each(|kind| append_fault_type(&mut page, &root, fault, kind));
+        for kind in kinds {
+            append_fault_type(&mut page, &root, fault, kind);
+        }
     }
     swarms(&mut page, &root);
     page

@@ -47,9 +47,10 @@ impl Sizes {
 
 impl fmt::Display for Sizes {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.0.is_empty() {
-            true => write!(f, "{DIRECTIVE} shrinking keeps the node count of the first role"),
-            false => write!(f, "{DIRECTIVE} {}", json!(self.0)),
+        if self.0.is_empty() {
+            write!(f, "{DIRECTIVE} shrinking keeps the node count of the first role")
+        } else {
+            write!(f, "{DIRECTIVE} {}", json!(self.0))
         }
     }
 }

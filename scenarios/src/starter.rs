@@ -36,9 +36,10 @@ pub fn starter(entry: &Entry) -> String {
         "\n[network]\n\
          latency = { lognormal = { median = \"1ms\", p99 = \"8ms\" } }\n",
     );
-    text.push_str(match entry.is_connected {
-        true => "refuse = true             # hosts refuse messages to crashed processes\n",
-        false => "loss = 0.001              # probability that a message is lost\n",
+    text.push_str(if entry.is_connected {
+        "refuse = true             # hosts refuse messages to crashed processes\n"
+    } else {
+        "loss = 0.001              # probability that a message is lost\n"
     });
     if entry.prefers_fifo() {
         text.push_str(

@@ -1,7 +1,6 @@
 //! Lets a protocol add metrics and warnings to the verdict when a run ends.
 
-use crate::metrics::MetricDefinitions;
-use crate::metrics::Metrics;
+use crate::metrics::{MetricDefinitions, Metrics};
 use crate::record::{EvidenceWriter, Warning, WarningKind};
 use crate::time::{SimTime, Span};
 use crate::vocabulary::Aliases;
@@ -145,7 +144,9 @@ impl Assessment {
 
     pub(crate) fn label_properties(&mut self, aliases: Aliases) {
         let mut writer = EvidenceWriter(&mut self.metrics);
-        aliases.iter().for_each(|(name, label)| writer.label(name, label));
+        for (name, label) in aliases {
+            writer.label(name, label);
+        }
     }
 
     /// Adds a warning that includes the value of `metric`, unless that value is 0.

@@ -85,3 +85,32 @@ fn replace_ids(text: &str, start: &str, names: &[String]) -> String {
     }
     named
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_existing_nodes_are_named() {
+        let names = ["n1".to_owned(), "client1".to_owned()];
+        let named = |text| with_names(text, &names);
+        assert_eq!(named("vote for NodeId(0)"), "vote for n1");
+        assert_eq!(named("{NodeId(1): 3, NodeId(0)}"), "{client1: 3, n1}");
+        assert_eq!(named("NodeId(2) NodeId(x) NodeId("), "NodeId(2) NodeId(x) NodeId(");
+    }
+
+    #[test]
+    fn another_type_named_node_id_is_not_renamed() {
+        #[derive(Debug)]
+        struct NodeId(#[allow(dead_code)] u64);
+        let ours = super::NodeId;
+        let (names, mut text) = (["n1".to_owned(), "n2".to_owned()], String::new());
+        write_with_names(
+            &mut text,
+            &(ours(1), NodeId(1), ours(2), format!("{:?}", ours(0))),
+            &names,
+        );
+        assert_eq!(text, "(n2, NodeId(1), NodeId(2), \"n1\")");
+        assert_eq!(format!("{:?} {:#?}", ours(1), ours(1)), "NodeId(1) NodeId(\n    1,\n)");
+    }
+}

@@ -568,7 +568,9 @@ impl MetricDefinitions {
     pub fn include<P: Protocol>(&mut self) {
         self.add_probes(P::PROBES);
         P::define_metrics(self);
-        P::KEY_FIGURES.iter().for_each(|(name, label)| self.set_label(name, label));
+        for (name, label) in P::KEY_FIGURES {
+            self.set_label(name, label);
+        }
     }
 
     pub(crate) fn add_probes(&mut self, probes: &[Probe]) {

@@ -107,7 +107,9 @@ fn import(traces: &[PathBuf], catalog: &[Entry]) -> Result<String, Failure> {
     });
     bar.finish_and_clear();
     let Import { scenario, spans, traces, services, observed, simulated, warnings, .. } = result?;
-    warnings.iter().for_each(|warning| console::warn(warning));
+    for warning in &warnings {
+        console::warn(warning);
+    }
     let row = |label: &str, [p50, p90, p99]: [String; 3]| {
         format!("  {label:<9} {p50:>8} {p90:>8} {p99:>8}\n")
     };

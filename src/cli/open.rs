@@ -67,9 +67,10 @@ impl Open {
 fn start(browser: &Path, page: &Path) -> Result<(), String> {
     let text = browser.to_string_lossy();
     let mut words = text.split_whitespace();
-    let (program, mut arguments) = match browser.is_file() {
-        true => (browser.as_os_str(), Vec::new()),
-        false => (words.next().unwrap_or_default().as_ref(), words.collect()),
+    let (program, mut arguments) = if browser.is_file() {
+        (browser.as_os_str(), Vec::new())
+    } else {
+        (words.next().unwrap_or_default().as_ref(), words.collect())
     };
     if !arguments.iter().any(|word| word.contains("%s")) {
         arguments.push("%s");

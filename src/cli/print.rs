@@ -58,9 +58,10 @@ pub(crate) fn warnings(totals: &Totals, runs: usize) -> String {
 /// Summarizes the scenario that a swarm generated.
 pub(crate) fn drawn(drawn: &SwarmScenario) -> String {
     let faults = counted(drawn.plan.faults.len() as u64, "fault");
-    let families = match drawn.families.is_empty() {
-        true => String::new(),
-        false => format!(" ({})", drawn.families.join(", ")),
+    let families = if drawn.families.is_empty() {
+        String::new()
+    } else {
+        format!(" ({})", drawn.families.join(", "))
     };
     let nodes = counted(drawn.plan.nodes.len() as u64, "node");
     format!("generated     profile {}: {nodes}, {faults}{families}\n", drawn.profile)
@@ -232,9 +233,10 @@ fn work_lines(record: &Record, work: &Work) -> Vec<String> {
     rate.extend(record.notable_outage(work).map(|ns| format!(" · longest outage {}", rounded(ns))));
     let is_output = work.unit == WorkUnit::Records;
     let records = counted(work.completed, "distinct record");
-    lines.push(match is_output {
-        true => format!("output        {records} · {rate}"),
-        false => format!("{operations} · {rate}"),
+    lines.push(if is_output {
+        format!("output        {records} · {rate}")
+    } else {
+        format!("{operations} · {rate}")
     });
     if let Some(l) = work.latency_ns {
         let [p50, p90, p99, p999, max] = [l.p50, l.p90, l.p99, l.p999, l.max].map(rounded);

@@ -36,9 +36,10 @@ pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
             if args.export.is_requested() {
                 args.export.write(&plots(&folder)?, false)?;
             }
-            match opens {
-                true => args.open.page(&folder.join(PAGE)),
-                false => args.open.warn_unused("this folder has no page"),
+            if opens {
+                args.open.page(&folder.join(PAGE));
+            } else {
+                args.open.warn_unused("this folder has no page");
             }
             return Ok(Exit::Held);
         }

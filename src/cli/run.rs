@@ -182,9 +182,10 @@ fn text(
     }
     let panic = exec::take_last_panic();
     let code = panic.as_ref().map(|panic| panic.location.as_str());
-    text += &match args.verbose {
-        true => print::violations(record, &found, code),
-        false => print::short_violations(record, &found, code),
+    text += &if args.verbose {
+        print::violations(record, &found, code)
+    } else {
+        print::short_violations(record, &found, code)
     };
     text += &format!("\nreproduce:    {}\n", args.scenario.reproduce(&record.head));
     let minimal = results.and_then(|results| results.minimal.as_ref());

@@ -74,9 +74,10 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
     put(&file, &shrunk.text)?;
     let lines =
         Commands { reproduce: reproduce(&args.scenario, seed), minimal: results::run_line(&file) };
-    let text = match args.json {
-        true => json(&loaded, seed, &shrunk, &file, &lines),
-        false => text(&loaded, seed, &shrunk, &lines),
+    let text = if args.json {
+        json(&loaded, seed, &shrunk, &file, &lines)
+    } else {
+        text(&loaded, seed, &shrunk, &lines)
     };
     console::out(&text)?;
     Ok(Exit::Violated)

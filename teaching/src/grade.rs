@@ -19,14 +19,18 @@ use rehearsal_experiments::{exec, text, violations};
 /// The metric that counts the histories on which a protocol's own checker gave up.
 const UNDECIDED: &str = "undecided_histories";
 
+/// The result of one task.
 pub struct Grade {
+    /// A pass earns the task's points.
     pub verdict: RunVerdict,
+    /// The explanation for the student.
     pub feedback: String,
     /// The run that failed, as a scenario file with the answer and all of the task's conditions.
     pub counterexample: Option<String>,
 }
 
 impl Grade {
+    /// A grade without a counterexample.
     pub fn new(verdict: RunVerdict, feedback: impl Into<String>) -> Grade {
         Grade { verdict, feedback: feedback.into(), counterexample: None }
     }

@@ -83,7 +83,9 @@ fn challenges_accept_only_right_go_solutions() {
     let names = SOLUTIONS.iter().flat_map(|(_, right, wrong, _)| [*right, *wrong]);
     let names = BTreeSet::from_iter(names.filter(|name| !name.is_empty()));
     // The first build fills Go's cache for the others.
-    names.iter().for_each(|name| build(&dir, name));
+    for name in &names {
+        build(&dir, name);
+    }
     SOLUTIONS.par_iter().for_each(|(challenge, right, wrong, reason)| {
         let violations = |name: &str, code| {
             let line = format!("run glomers/{challenge} --bin {name}.wasm {flags} --json");

@@ -56,7 +56,9 @@ fn every_demo_topic_and_exercise_gets_a_hint_in_place_of_a_scenario() {
     let mut topics: Vec<_> =
         library::ALL.iter().filter_map(|one| one.name.split('/').next()).collect();
     topics.dedup();
-    topics.iter().for_each(|topic| assert_hint(topic, format!("list scenarios {topic}/`")));
+    for topic in &topics {
+        assert_hint(topic, format!("list scenarios {topic}/`"));
+    }
     exercise::names().for_each(|name| assert_hint(name, format!("rehearsal exercise {name}`")));
     assert_hint("figure-7", "did you mean `raft/figure-7`?".to_owned());
 

@@ -128,7 +128,9 @@ fn rewrite_shard(dir: &TestDir, folder: &str, version: &str, suffix: &str) {
     let mut manifest: Value = serde_json::from_str(&dir.read(&path)).unwrap();
     let mut sources: BTreeMap<String, String> =
         serde_json::from_value(manifest["sources"].take()).unwrap();
-    sources.values_mut().for_each(|text| text.push_str(suffix));
+    for text in sources.values_mut() {
+        text.push_str(suffix);
+    }
     (manifest["version"], manifest["sources"]) = (version.into(), json!(sources));
     dir.write(&path, manifest.to_string());
 
@@ -136,7 +138,9 @@ fn rewrite_shard(dir: &TestDir, folder: &str, version: &str, suffix: &str) {
         load_snapshot(sources, &Request::of("raft/figure-8"), CATALOG).unwrap().points.remove(0);
     assert!(loaded.text.ends_with(suffix));
     let mut key = Digest::default();
-    [version, "raft", &loaded.fingerprint].iter().for_each(|text| key.text(text));
+    for text in &[version, "raft", &loaded.fingerprint] {
+        key.text(text);
+    }
     key.word(RunOptions::QUIET.check_budget);
     let owner = json!({ "key": key.to_string(), "scenario": "raft/figure-8", "version": version, "build": "other" });
     let mut check = Digest::default();

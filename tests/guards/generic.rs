@@ -168,12 +168,13 @@ impl Runner {
         }
         let key = format!("`{}` ", change.split('=').next().unwrap_or_default());
         let fault = format!("fault {} ", context.matches("fault+=").count() + 1);
-        let is_about_it = |warning: &String| match change.starts_with("fault+=") {
-            true => {
+        let is_about_it = |warning: &String| {
+            if change.starts_with("fault+=") {
                 warning.starts_with(&fault)
                     || (warning.starts_with('`') && !known.contains(warning))
+            } else {
+                warning.starts_with(&key)
             }
-            false => warning.starts_with(&key),
         };
         match (warnings.iter().any(is_about_it), before != after) {
             (false, false) => Outcome::Silent,

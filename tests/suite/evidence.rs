@@ -23,7 +23,9 @@ const LOAD: &str = "[workload]\nrate = \"10/s\"\n";
 
 fn head(protocol: &str, tables: &str, expectations: &[&str]) -> RunSummary {
     let mut text = format!("protocol = \"{protocol}\"\nduration = \"10s\"\n{tables}");
-    expectations.iter().for_each(|line| text += &format!("\n[[expect]]\n{line}\n"));
+    for line in expectations {
+        text += &format!("\n[[expect]]\n{line}\n");
+    }
     run(&from_text(protocol, &text), 1).head
 }
 

@@ -218,7 +218,9 @@ fn groups(rng: &mut ChaCha8Rng) -> Vec<Vec<Value>> {
             let cluster = |count| with(&base(entry), "cluster", json!({ role.plural: count }));
             cases.extend([0, 1, u32::MAX].map(cluster));
         }
-        cases.iter_mut().for_each(|case| schema.randomise(case, entry.name, rng));
+        for case in &mut cases {
+            schema.randomise(case, entry.name, rng);
+        }
         groups.push(cases);
     }
     let mut raft = base(find("raft").unwrap());

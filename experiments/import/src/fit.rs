@@ -99,9 +99,10 @@ fn poor_tail(latencies: &[u64], simulated_p99: u64) -> Option<String> {
 fn poor_fit(latencies: &[u64], fit: &Fit) -> String {
     let margin = 0.02_f64.max(0.5 / latencies.len() as f64);
     let [below, above] = [0.5 - margin, 0.5 + margin].map(|rank| quantile(latencies, rank) as f64);
-    let cause = match (0.95 * below..1.05 * above).contains(&(fit.simulated.p50 as f64)) {
-        true => "it lies in a gap between fast and slow traces, so compare other percentiles",
-        false => "check the scenario's calls and times against a typical trace",
+    let cause = if (0.95 * below..1.05 * above).contains(&(fit.simulated.p50 as f64)) {
+        "it lies in a gap between fast and slow traces, so compare other percentiles"
+    } else {
+        "check the scenario's calls and times against a typical trace"
     };
     format!("the simulated median is {:.0} % from the observed one: {cause}", 100.0 * fit.error)
 }

@@ -84,7 +84,9 @@ pub(crate) fn extract(
     let mut requests: Vec<Request> = forest.roots.iter().map(root).collect();
     if requests.iter().all(|root| root.failed) {
         warnings.add(Warning::AllFailed, requests.len());
-        requests.iter_mut().for_each(|root| root.failed = false);
+        for root in &mut requests {
+            root.failed = false;
+        }
     }
     let mut next = 0;
     while let Some(request) = requests.get(next) {
@@ -237,7 +239,9 @@ impl Walk<'_> {
                 continue;
             }
             let moved = first.clamp(window.start, window.end - length);
-            calls.iter_mut().for_each(|call| call.start = call.start - first + moved);
+            for call in calls.iter_mut() {
+                call.start = call.start - first + moved;
+            }
             self.warnings.add(Warning::Skew, if moved == first { 0 } else { calls.len() });
         }
     }

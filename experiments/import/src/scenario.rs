@@ -101,9 +101,10 @@ impl<'a> Source<'a> {
         let arrivals = (CALLS / calls_per_trace).clamp(10.0, REQUESTS) * 1e9 / rate;
         // If arrivals last only a few latencies, let the slow requests finish.
         let slow = quantile(&self.latencies, 0.99) as f64;
-        let (length, stop) = match arrivals < 20.0 * slow {
-            true => (arrivals + 3.0 * slow, format!("stop = {}\n", duration(arrivals))),
-            false => (arrivals, String::new()),
+        let (length, stop) = if arrivals < 20.0 * slow {
+            (arrivals + 3.0 * slow, format!("stop = {}\n", duration(arrivals)))
+        } else {
+            (arrivals, String::new())
         };
         let rate =
             if rate >= 0.1 { format!("{rate}/s") } else { format!("{}/h", round(rate * 3600.0)) };

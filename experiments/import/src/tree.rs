@@ -151,7 +151,9 @@ fn roots(spans: &[Span], parents: &[Parent], traces: &[Range<usize>]) -> Vec<usi
         }
     }
     let mut votes: BTreeMap<(Name, Name), i64> = BTreeMap::new();
-    candidates.iter().for_each(|at| *votes.entry(operation(*at)).or_default() += 1);
+    for at in &candidates {
+        *votes.entry(operation(*at)).or_default() += 1;
+    }
     for (at, parent) in parents.iter().enumerate() {
         if let Some(votes) = votes.get_mut(&operation(at)) {
             *votes +=

@@ -209,9 +209,10 @@ fn missing_evidence(plan: &Plan, coverage: &Coverage) -> Vec<String> {
 }
 
 fn abstractions(plan: &Plan, settings: &Settings, coverage: &Coverage) -> Vec<String> {
-    let random = match coverage.is_random {
-        true => format!("random choices: fixed by seed {}, not enumerated", plan.seed),
-        false => "random choices: no node made any".to_owned(),
+    let random = if coverage.is_random {
+        format!("random choices: fixed by seed {}, not enumerated", plan.seed)
+    } else {
+        "random choices: no node made any".to_owned()
     };
     vec![
         "time: clocks do not advance, and an armed timer can fire at any step".to_owned(),

@@ -65,7 +65,9 @@ impl<'s, 'a> Search<'s, 'a> {
         let mut shards: Vec<Shard> = (0..SHARDS).map(Shard::new).collect();
         let mut root = Candidates::default();
         root.push(model.initial(), StateRef::default());
-        shards.iter_mut().for_each(|shard| shard.insert(&root));
+        for shard in &mut shards {
+            shard.insert(&root);
+        }
         let workers =
             (0..=options.jobs.clamp(1, SHARDS.into())).map(|_| Worker::default()).collect();
         Search { model, options, shards, workers, depth: 0, buffer_bytes: 0 }
@@ -159,7 +161,9 @@ impl<'s, 'a> Search<'s, 'a> {
             let (workers, size) = (&self.workers, self.shards.len().div_ceil(threads));
             in_parallel(self.shards.chunks_mut(size), |shards| {
                 for shard in shards {
-                    workers.iter().for_each(|worker| shard.insert(&worker.candidates));
+                    for worker in workers {
+                        shard.insert(&worker.candidates);
+                    }
                 }
             });
         }

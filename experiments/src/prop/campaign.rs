@@ -16,12 +16,11 @@ use super::failure::TestFailure;
 use super::faults::FaultKind;
 use super::search::{Generated, State};
 use super::{FirstRoleScenario, FirstRoleScenarios, model_check, settings};
-use crate::case::{CaseOutcome, InconclusiveRuns};
+use crate::case::{CaseOutcome, InconclusiveRuns, load_case};
 use crate::determinism::is_repeatable;
 use crate::explore::engine::{Candidate, Observed, Search, Setup, Trial, random_schedule};
 use crate::overtime::may_recover;
-use crate::property::{Source};
-use crate::case::{load_case};
+use crate::property::Source;
 
 /// A case gets further runs until it has simulated this many events for each abstract state reached
 /// so far and each ordered pair of message kinds. A complex protocol is therefore searched for longer

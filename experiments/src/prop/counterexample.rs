@@ -9,9 +9,8 @@ use super::coverage::NONDETERMINISM;
 use super::failure::TestFailure;
 use super::run::Run;
 use super::search::Generated;
-use crate::case::CaseOutcome;
+use crate::case::{self, CaseOutcome};
 use crate::property;
-use crate::case;
 
 pub(super) struct Counterexample {
     pub(super) violation: Box<Violation>,

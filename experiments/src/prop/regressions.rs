@@ -48,9 +48,10 @@ pub(super) fn replay(
             Err(why) => return Err(TestFailure::invalid(format!("cannot run {name}: {why}"))),
         };
         let head = &run.record.head;
-        let has_failed = match config.has_bug() {
-            true => matches!(run.case, CaseOutcome::Violated(..)) && has_same_bug(&run, config),
-            false => !head.violations.is_empty(),
+        let has_failed = if config.has_bug() {
+            matches!(run.case, CaseOutcome::Violated(..)) && has_same_bug(&run, config)
+        } else {
+            !head.violations.is_empty()
         };
         if has_failed {
             let failure = Source::name_file(&run.describe(&text), &path.display().to_string());

@@ -4,10 +4,9 @@ use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::plan::{Plan, RunOptions};
 use rehearsal_sim::record::{Record, RunSummary};
 
-use crate::case::CaseOutcome;
+use crate::case::{self, CaseOutcome};
 use crate::overtime::{Overtime, continue_stalled, violates_progress};
 use crate::property::{self, Source};
-use crate::case;
 
 pub(super) struct Run {
     pub(super) entry: Entry,

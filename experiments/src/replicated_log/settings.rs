@@ -169,11 +169,13 @@ impl<L: Library> Config for Settings<L> {
 
     /// A tick lasts at least half a round trip, so that an election timeout lasts several.
     fn vary(self, rng: &mut Stream, round_trip: Span) -> Self {
-        let mut values =
-            Vec::from_iter(Self::all().map(|setting| match Self::is_offered(setting) {
-                true => setting.values[rng.index(setting.values.len())],
-                false => 0,
-            }));
+        let mut values = Vec::from_iter(Self::all().map(|setting| {
+            if Self::is_offered(setting) {
+                setting.values[rng.index(setting.values.len())]
+            } else {
+                0
+            }
+        }));
         values[0] = values[0].max(round_trip.0.div_ceil(2 * MILLISECOND) * MILLISECOND);
         Settings(values, PhantomData)
     }

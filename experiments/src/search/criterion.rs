@@ -115,9 +115,10 @@ pub fn criterion(text: &str) -> Result<Criterion, String> {
 /// inserted into.
 fn sanitize(text: &str) -> Result<String, String> {
     let text = text.trim().trim_matches('"');
-    match text.contains(['"', '\\', '{', '}', '\n']) {
-        true => Err(format!("{text} is not a valid bound: write one like 100ms, 500/s or 0.01")),
-        false => Ok(text.to_owned()),
+    if text.contains(['"', '\\', '{', '}', '\n']) {
+        Err(format!("{text} is not a valid bound: write one like 100ms, 500/s or 0.01"))
+    } else {
+        Ok(text.to_owned())
     }
 }
 

@@ -58,9 +58,10 @@ fn range(from: &str, to: &str) -> Result<Vec<String>, String> {
             ));
         }
         let up = from.min(to)..=from.max(to);
-        return Ok(match from <= to {
-            true => up.map(|value| value.to_string()).collect(),
-            false => up.rev().map(|value| value.to_string()).collect(),
+        return Ok(if from <= to {
+            up.map(|value| value.to_string()).collect()
+        } else {
+            up.rev().map(|value| value.to_string()).collect()
         });
     }
     if let (Ok(from), Ok(to)) = (Span::parse(from), Span::parse(to)) {

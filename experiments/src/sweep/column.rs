@@ -138,7 +138,9 @@ mod tests {
     #[test]
     fn a_distribution_counts_zeros_too() {
         let mut column = Column::default();
-        [3, 0, -2, 0, 3].into_iter().for_each(|value| column.add(value, 0));
+        for value in [3, 0, -2, 0, 3] {
+            column.add(value, 0);
+        }
         assert_eq!(column.distribution("x", Unit::Count, 5).counts, [(-2, 1), (0, 2), (3, 2)]);
     }
 

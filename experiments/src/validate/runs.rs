@@ -162,12 +162,13 @@ impl<'c> Job<'c> {
         let formulas: Vec<&Formula> = self.expectations.iter().flat_map(both).flatten().collect();
         let is_repeated = formulas.iter().any(|formula| formula.names().contains(&RERUN_DIFFERS));
         let record = exec::run(&loaded.entry, &plan, seed, &validation::run_options(&formulas))?;
-        let differs_again = match is_repeated {
-            true => Some(
+        let differs_again = if is_repeated {
+            Some(
                 rerun(&loaded.entry, &plan, seed, &RunOptions::TRACED)?.head.digest
                     != record.head.digest,
-            ),
-            false => None,
+            )
+        } else {
+            None
         };
         let of = |formula: &Formula| {
             formula.value(&|name| match self.point.with.get(name) {

@@ -487,9 +487,10 @@ fn range(values: &[f64]) -> Option<(f64, f64)> {
 }
 
 fn set_interval(row: &mut Row, (estimate, [low, high]): Interval, is_span: bool) {
-    row.measured = match low.total_cmp(&high).is_eq() {
-        true => figure(low, is_span),
-        false => format!("{} .. {}", figure(low, is_span), figure(high, is_span)),
+    row.measured = if low.total_cmp(&high).is_eq() {
+        figure(low, is_span)
+    } else {
+        format!("{} .. {}", figure(low, is_span), figure(high, is_span))
     };
     (row.estimate, row.low, row.high) = (Some(estimate), Some(low), Some(high));
 }

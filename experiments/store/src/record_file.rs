@@ -555,7 +555,7 @@ mod tests {
         fn mutated_values_never_panic(changes in mutations()) {
             thread_local! { static SMALL: Value = small(); }
             let mut value = SMALL.with(Clone::clone);
-            changes.iter().for_each(|(place, how)| mutate(&mut value, *place, *how));
+            for (place, how) in &changes { mutate(&mut value, *place, *how); }
             if let Ok(stored) = parse::<RecordFile>(&value.to_string()) {
                 stored.page();
                 Replay::of(&stored.record);

@@ -16,8 +16,7 @@ use crate::event::Event;
 use crate::failure::{Failure, excerpt};
 use crate::message::{Envelope, Kind, Message};
 use crate::request::{Consumer, Reply, Request};
-use crate::session::FINAL_READS;
-use crate::session::Session;
+use crate::session::{FINAL_READS, Session};
 
 const FINAL_READ_RETRY: Span = Span::millis(100);
 const FINAL_POLL_INTERVAL: Span = Span::millis(500);

@@ -14,8 +14,7 @@ use crate::driver::Driver;
 use crate::event::Event;
 use crate::failure::{Failure, excerpt};
 use crate::log_report;
-use crate::message::Step;
-use crate::message::{Envelope, Kind, Message};
+use crate::message::{Envelope, Kind, Message, Step};
 use crate::session::Session;
 
 /// The sender of `init` and `topology`, which bypass the network.

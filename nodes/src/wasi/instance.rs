@@ -6,10 +6,8 @@ use rehearsal_sim::time::LocalTime;
 
 use super::Wasi;
 use super::host::{Host, MEMORY_LIMIT_MIB};
-use crate::failure::MAX_STEP_LINES;
-use crate::failure::{Failure, excerpt};
-use crate::message::Line;
-use crate::message::Step;
+use crate::failure::{Failure, MAX_STEP_LINES, excerpt};
+use crate::message::{Line, Step};
 use crate::process::{Process, StderrLog, TAIL_LINES, Watchdog};
 
 /// How the runtimes of Go and Rust start to report a crash on stderr.

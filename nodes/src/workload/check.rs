@@ -18,8 +18,7 @@ use crate::config::Workload;
 use crate::event::Event;
 use crate::failure::excerpt;
 use crate::request::{Reply, Request};
-use crate::session::FINAL_READS;
-use crate::session::Session;
+use crate::session::{FINAL_READS, Session};
 
 pub(crate) const VALID_HISTORY: &str = "valid_history";
 

@@ -8,8 +8,7 @@ use rehearsal_sim::sorted::SortedMap;
 use rehearsal_sim::time::{SimTime, Span};
 
 use super::check::{Calls, blame, convert};
-use crate::request::last_offset;
-use crate::request::{Reply, Request};
+use crate::request::{Reply, Request, last_offset};
 
 /// The time that a server has to store a commit that it acknowledged.
 const COMMIT_DELAY: Span = Span::secs(1);

@@ -3,8 +3,7 @@
 use rehearsal_sim::protocol::NodeId;
 use rehearsal_sim::time::{LocalTime, Span};
 
-use crate::load_balancing::NodeRange;
-use crate::load_balancing::{Deadlines, Slots};
+use crate::load_balancing::{Deadlines, NodeRange, Slots};
 
 impl NodeRange {
     #[doc(hidden)]

@@ -61,9 +61,8 @@ mod tests {
     use super::*;
 
     fn operations() -> impl Strategy<Value = Operation> {
-        (any::<bool>(), 0..3_u64, 0..4_u64).prop_map(|(reads, key, token)| match reads {
-            true => Operation::Read { key },
-            false => Operation::Append { key, token },
+        (any::<bool>(), 0..3_u64, 0..4_u64).prop_map(|(reads, key, token)| {
+            if reads { Operation::Read { key } } else { Operation::Append { key, token } }
         })
     }
 

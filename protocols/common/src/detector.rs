@@ -82,7 +82,9 @@ impl Detector {
 
     fn accrual(model: Model, estimates: &[Span], now: LocalTime) -> Detector {
         let mut detector = Detector { model, ..Detector::timeout(Span::ZERO, now) };
-        estimates.iter().for_each(|interval| detector.sample(*interval));
+        for interval in estimates {
+            detector.sample(*interval);
+        }
         detector
     }
 

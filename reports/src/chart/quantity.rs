@@ -3,8 +3,7 @@
 use rehearsal_sim::metrics::{MetricDefinition, is_span};
 
 use super::table::Cell;
-use crate::format::capitalize;
-use crate::format::{Unit, format_value};
+use crate::format::{Unit, capitalize, format_value};
 
 #[derive(Clone, Debug)]
 pub(crate) struct Quantity {

@@ -41,7 +41,9 @@ impl Table {
         write(self.headings.iter().map(|text| escape(text)).collect());
         self.rows.iter().for_each(|row| write(row.iter().map(field).collect()));
         for (name, points) in &self.undrawn {
-            points.iter().for_each(|(x, y)| write(vec![escape(name), field(x), field(y)]));
+            for (x, y) in points {
+                write(vec![escape(name), field(x), field(y)]);
+            }
         }
         let bytes = writer.into_inner().expect("writing to memory cannot fail");
         String::from_utf8(bytes).expect("all fields are UTF-8")

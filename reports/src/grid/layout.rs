@@ -42,7 +42,9 @@ impl Layout {
                 None => lines.push(vec![entry]),
             }
         }
-        lines.iter_mut().for_each(|line| line.compact_sort_by(|a, b| a.0.total_cmp(&b.0)));
+        for line in &mut lines {
+            line.compact_sort_by(|a, b| a.0.total_cmp(&b.0));
+        }
         let key = grid.axes[axis].key.as_str();
         let is_load = [RATE, "workload.users", "cluster.clients"].contains(&key);
         Some(Layout { axis, quantity, is_load, lines })

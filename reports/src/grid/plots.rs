@@ -35,9 +35,10 @@ impl Grid<'_> {
         let layout = Layout::of(self);
         let is_load = layout.as_ref().is_some_and(|layout| layout.is_load);
         let mut keys: Vec<&str> = self.theory.iter().map(|theory| shown_key(theory.key)).collect();
-        let (mut others, p99) = match self.is_job() {
-            true => ([OF_OUTPUT, &self.metrics(), &LATENCIES].concat(), END_TO_END[1]),
-            false => ([&LATENCIES[..], &[THROUGHPUT], &self.metrics()].concat(), "p99_ns"),
+        let (mut others, p99) = if self.is_job() {
+            ([OF_OUTPUT, &self.metrics(), &LATENCIES].concat(), END_TO_END[1])
+        } else {
+            ([&LATENCIES[..], &[THROUGHPUT], &self.metrics()].concat(), "p99_ns")
         };
         let contrasted = self.contrasted();
         if self.has_failures() && !others.contains(&"unavailable_ns") {

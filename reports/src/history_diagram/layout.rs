@@ -154,9 +154,10 @@ fn stack(bars: &mut [Bar]) -> Vec<Lane> {
         let mut rows: Vec<f64> = Vec::new();
         for bar in bars.iter_mut().filter(|bar| bar.client == client) {
             let width = text_width(&bar.text, FONT) + if bar.is_blamed { 20.0 } else { 8.0 };
-            let (from, to) = match bar.is_text_at_end {
-                true => (bar.from.min(bar.to - width), bar.to),
-                false => (bar.from, bar.to.max(bar.from + width)),
+            let (from, to) = if bar.is_text_at_end {
+                (bar.from.min(bar.to - width), bar.to)
+            } else {
+                (bar.from, bar.to.max(bar.from + width))
             };
             let free = rows.iter().position(|filled| *filled <= from);
             let row = free.unwrap_or(rows.len());

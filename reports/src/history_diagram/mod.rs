@@ -125,10 +125,7 @@ fn class(bar: &Bar) -> &'static str {
 
 /// Draws an operation's label above its bar.
 fn operation_label(bar: &Bar) -> Markup {
-    let (text_at, anchor) = match bar.is_text_at_end {
-        true => (bar.to, "end"),
-        false => (bar.from, "start"),
-    };
+    let (text_at, anchor) = if bar.is_text_at_end { (bar.to, "end") } else { (bar.from, "start") };
     html! {
         text class=(format!("halo name{}", class(bar))) x=(px(text_at)) y=(px(bar.top - 6.0)) text-anchor=(anchor) {
             @if bar.is_blamed { "✗ " }

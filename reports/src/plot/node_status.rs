@@ -65,7 +65,9 @@ fn nodes(record: &Record) -> Vec<Node<'_>> {
         }
     }
     nodes.retain(|(_, all)| all.iter().any(|one| has_role(one) || one.health != Health::Up));
-    nodes.iter_mut().for_each(|(_, changes)| changes.compact_sort_by_key(|change| change.at_ns));
+    for (_, changes) in &mut nodes {
+        changes.compact_sort_by_key(|change| change.at_ns);
+    }
     nodes
 }
 

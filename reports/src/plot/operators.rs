@@ -62,9 +62,12 @@ fn select(lanes: &[(String, Vec<u64>)], is_min: bool) -> (Vec<&(String, Vec<u64>
     if lanes.len() <= MAX_LANES {
         return (lanes.iter().collect(), String::new());
     }
-    let rank = |(index, (_, buckets)): (usize, &(String, Vec<u64>))| match is_min {
-        true => (buckets.iter().fold(0, |sum: u64, value| sum.saturating_add(*value)), index),
-        false => (u64::MAX - buckets.iter().max().unwrap_or(&0), index),
+    let rank = |(index, (_, buckets)): (usize, &(String, Vec<u64>))| {
+        if is_min {
+            (buckets.iter().fold(0, |sum: u64, value| sum.saturating_add(*value)), index)
+        } else {
+            (u64::MAX - buckets.iter().max().unwrap_or(&0), index)
+        }
     };
     let mut ranks: Vec<_> = lanes.iter().enumerate().map(rank).collect();
     ranks.compact_sort_by_key(|rank| *rank);

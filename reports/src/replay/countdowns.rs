@@ -26,5 +26,7 @@ pub(super) fn write(out: &mut Vec<u8>, countdowns: &[Countdown], unit_ns: u64) {
         put_unsigned(&mut durations, (due_ns / unit_ns).saturating_sub(start));
     }
     put_text(out, &names.join("\n"));
-    [starts, nodes, kinds, durations].iter().for_each(|column| put_bytes(out, column));
+    for column in &[starts, nodes, kinds, durations] {
+        put_bytes(out, column);
+    }
 }

@@ -49,10 +49,14 @@ pub(super) fn upgrade(replay: &str) -> Option<String> {
         details.add(position, &row);
     }
     let mut out = Vec::new();
-    counts.into_iter().for_each(|count| put_unsigned(&mut out, count));
+    for count in counts {
+        put_unsigned(&mut out, count);
+    }
     out.extend(columns);
     put_unsigned(&mut out, tables.len() as u64);
-    tables.iter().for_each(|table| table.write(&mut out));
+    for table in &tables {
+        table.write(&mut out);
+    }
     for all in &named {
         put_unsigned(&mut out, all.len() as u64);
         all.iter().try_for_each(|texts| texts.write_by_column(&mut out))?;
@@ -195,11 +199,15 @@ mod tests {
         let mut tables = RowKind::ALL.map(|_| StringTable::default());
         tables[RowKind::Reply as usize].add(0, reply);
         tables[RowKind::Fault as usize].add(0, fault);
-        tables.iter().for_each(|table| table.write(&mut out));
+        for table in tables.iter() {
+            table.write(&mut out);
+        }
         out.extend([1, 1, b'M', 1, 3, NUMBER, b' ', NUMBER, 4]);
         out.extend(numbers);
         out.extend([2, 0, 0, 0]);
-        details.iter().for_each(|column| put_bytes(&mut out, column));
+        for column in details.iter() {
+            put_bytes(&mut out, column);
+        }
         BASE64_STANDARD.encode(deflate(&out))
     }
 

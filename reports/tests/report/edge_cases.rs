@@ -141,7 +141,9 @@ fn long_texts() -> Record {
     ));
     record.faults.push(fault("crash", &long.repeat(3), 1_200, None));
     change_rows(&mut record, |rows| {
-        rows.iter_mut().for_each(|row| row.text = long.repeat(3));
+        for row in rows.iter_mut() {
+            row.text = long.repeat(3);
+        }
     });
     record
 }
@@ -206,7 +208,9 @@ fn equal_latencies() -> Record {
     let mut record = leader_crash();
     let series = &mut record.series;
     for column in [&mut series.p50_ns, &mut series.p99_ns, &mut series.max_ns] {
-        column.iter_mut().for_each(|value| *value = Some(MS));
+        for value in column.iter_mut() {
+            *value = Some(MS);
+        }
     }
     record.latency_curve.iter_mut().for_each(|point| point.latency_ns = MS);
     record.head.latency_ns =
@@ -219,7 +223,9 @@ fn zero_latencies() -> Record {
     let mut record = equal_latencies();
     let series = &mut record.series;
     for column in [&mut series.p50_ns, &mut series.p99_ns, &mut series.max_ns] {
-        column.iter_mut().for_each(|value| *value = Some(0));
+        for value in column.iter_mut() {
+            *value = Some(0);
+        }
     }
     record.latency_curve.iter_mut().for_each(|point| point.latency_ns = 0);
     record.head.latency_ns = Latency { count: 9_966, ..Latency::default() };

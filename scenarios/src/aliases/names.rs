@@ -32,7 +32,9 @@ pub(crate) fn resolve_names(
         findings: Vec::new(),
     };
     resolver.visit(tree, &schemas.top(), &Path::default());
-    fixed.iter_mut().for_each(|path| *path = resolver.path(path));
+    for path in fixed.iter_mut() {
+        *path = resolver.path(path);
+    }
     resolver.findings
 }
 

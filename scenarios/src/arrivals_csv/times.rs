@@ -69,7 +69,9 @@ pub(super) fn arrivals(
         && let Some((&earliest, cell)) = times.iter().zip(cells).min_by_key(|(time, _)| **time)
     {
         findings.push(diagnose::absolute_arrivals(cell.site.clone()));
-        times.iter_mut().for_each(|time| *time = *time - earliest);
+        for time in &mut times {
+            *time = *time - earliest;
+        }
     }
     Ok(times)
 }

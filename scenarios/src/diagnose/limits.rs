@@ -24,9 +24,10 @@ pub(crate) fn period_too_short(site: Site, key: &Path, limit: Span) -> Finding {
 
 pub(crate) fn invalid_duration(value: &Tree, key: &Path, cause: &str, is_ignored: bool) -> Finding {
     let (site, text) = (value.site.clone(), value.as_str().unwrap_or_default());
-    match is_ignored {
-        true => Finding::warning(site, format!("`{key}` ignores {text:?}: {cause}")),
-        false => Finding::error(site, format!("`{key}` cannot be {text:?}: {cause}")),
+    if is_ignored {
+        Finding::warning(site, format!("`{key}` ignores {text:?}: {cause}"))
+    } else {
+        Finding::error(site, format!("`{key}` cannot be {text:?}: {cause}"))
     }
 }
 

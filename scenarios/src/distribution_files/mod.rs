@@ -68,7 +68,9 @@ impl DistributionFiles {
                 items.iter_mut().enumerate().for_each(|(at, item)| descend(Step::Index(at), item));
             }
             Data::Table(table) => {
-                table.iter_mut().for_each(|(key, value)| descend(Step::Key(key.clone()), value));
+                for (key, value) in table.iter_mut() {
+                    descend(Step::Key(key.clone()), value);
+                }
             }
         }
     }

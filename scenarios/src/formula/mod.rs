@@ -125,7 +125,9 @@ impl Node {
             Node::Name(name) => names.push(name),
             Node::Negative(inner) => inner.names(names),
             Node::Binary(_, both) => {
-                [&both.0, &both.1].into_iter().for_each(|one| one.names(names));
+                for one in [&both.0, &both.1] {
+                    one.names(names);
+                }
             }
             Node::Call(_, inputs) => inputs.iter().for_each(|input| input.names(names)),
         }

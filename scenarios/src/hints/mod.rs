@@ -125,9 +125,10 @@ impl Corrector<'_> {
         }
         let value = values::corrected(&at, &json)?;
         let key = at.keyword(ALIAS).and_then(Value::as_str).unwrap_or(key);
-        let help = match self.is_axis(&written) {
-            true => format!("write `{}`", toml_text::value(&value)),
-            false => format!("write `{} = {}`", toml_text::key(key), toml_text::value(&value)),
+        let help = if self.is_axis(&written) {
+            format!("write `{}`", toml_text::value(&value))
+        } else {
+            format!("write `{} = {}`", toml_text::key(key), toml_text::value(&value))
         };
         let lines = error.help_lines_mut();
         // The last hint lists the variants.

@@ -545,7 +545,9 @@ impl MergedScenario {
             if let Some(point) = &point {
                 plan.title = format!("{} ({})", plan.title, point.label());
             }
-            number.iter().for_each(|number| fingerprint.word(u64::from(*number)));
+            if let Some(number) = &number {
+                fingerprint.word(u64::from(*number));
+            }
             Loaded {
                 plan,
                 entry,
@@ -606,7 +608,9 @@ fn fingerprint(scenario: &str, sources: &Sources, request: &Request<'_>) -> Dige
     let bug: Vec<&str> = request.bug.iter().map(String::as_str).collect();
     for list in [texts, set, bug] {
         digest.word(list.len() as u64);
-        list.iter().for_each(|text| digest.text(text));
+        for text in &list {
+            digest.text(text);
+        }
     }
     digest
 }

@@ -195,7 +195,9 @@ impl Reader<'_, '_> {
         let kinds = RowKind::ALL.map(RowKind::name);
         self.require_known(&path.key("kind"), "kind of row", &table.kind, &kinds);
         for (key, name) in [("node", &table.node), ("peer", &table.peer)] {
-            name.iter().for_each(|name| self.check_node(&path.key(key), name));
+            if let Some(name) = name {
+                self.check_node(&path.key(key), name);
+            }
         }
         let kind = RowKind::ALL.into_iter().find(|kind| kind.name() == table.kind)?;
         if kind == RowKind::Violation && (table.node.is_some() || table.peer.is_some()) {

@@ -129,9 +129,10 @@ impl<'a> Redactor<'a> {
                 return if is_unchanged { text.to_owned() } else { redacted };
             }
         }
-        match !text_of_value.is_empty() && self.is_hidden(path) {
-            true => self.placeholder(text_of_value),
-            false => text.to_owned(),
+        if !text_of_value.is_empty() && self.is_hidden(path) {
+            self.placeholder(text_of_value)
+        } else {
+            text.to_owned()
         }
     }
 

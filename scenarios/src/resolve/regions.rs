@@ -7,8 +7,7 @@ use rehearsal_sim::plan::{Network, PlaceLink};
 
 use crate::diagnose;
 use crate::path::Path;
-use crate::places::is_same_region;
-use crate::places::place_names;
+use crate::places::{is_same_region, place_names};
 use crate::read::LoadContext;
 use crate::round_trips::{KEY, RoundTrips};
 

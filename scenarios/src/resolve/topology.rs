@@ -298,8 +298,9 @@ pub(super) fn nodes_at(tree: &Tree, cluster: &Cluster, name: &str) -> Option<Vec
         let listed = listed.filter_map(|name| cluster.named(name)).flatten();
         Vec::from_iter(listed.chain(spread_to(topology, cluster, place)))
     };
-    match place_names(topology).contains_key(name) {
-        true => Some(nodes(name)),
-        false => Some(members("groups", name)?.flat_map(nodes).collect()),
+    if place_names(topology).contains_key(name) {
+        Some(nodes(name))
+    } else {
+        Some(members("groups", name)?.flat_map(nodes).collect())
     }
 }

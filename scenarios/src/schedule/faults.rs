@@ -324,9 +324,10 @@ impl Generator<'_> {
             other.push(site.node);
         }
         if is_partial && self.rng.percent(60) {
-            other = match self.rng.percent(50) {
-                true => Vec::from_iter(self.peer(site)),
-                false => self.subset(site.node, 60),
+            other = if self.rng.percent(50) {
+                Vec::from_iter(self.peer(site))
+            } else {
+                self.subset(site.node, 60)
             };
         } else if is_server && servers.len() > 1 && self.rng.percent(50) {
             other.retain(|node| servers.contains(node));
@@ -372,9 +373,10 @@ impl Generator<'_> {
     /// Chooses a random node. The role is chosen first, so that a role with one node, such as a
     /// coordinator, is still targeted often.
     pub fn node(&mut self) -> Option<NodeId> {
-        let role = match self.rng.percent(55) {
-            true => self.space.roles.first(),
-            false => self.rng.pick(&self.space.roles),
+        let role = if self.rng.percent(55) {
+            self.space.roles.first()
+        } else {
+            self.rng.pick(&self.space.roles)
         };
         self.rng.pick(role?).copied()
     }

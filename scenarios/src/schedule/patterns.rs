@@ -91,9 +91,10 @@ impl Generator<'_> {
 
     /// Chooses one of the roles that nodes report at run time, usually `leader`.
     fn rank(&mut self) -> Option<&'static str> {
-        match self.space.has_leader() && self.rng.percent(70) {
-            true => Some("leader"),
-            false => self.rng.pick(self.space.entry.ranks).copied(),
+        if self.space.has_leader() && self.rng.percent(70) {
+            Some("leader")
+        } else {
+            self.rng.pick(self.space.entry.ranks).copied()
         }
     }
 

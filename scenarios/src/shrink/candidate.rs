@@ -81,9 +81,10 @@ impl Candidate {
     pub(super) fn with_faults(&self, faults: Vec<Map<String, Value>>) -> Candidate {
         let mut candidate = self.clone();
         let faults: Vec<Value> = faults.into_iter().map(Value::Object).collect();
-        match faults.is_empty() {
-            true => candidate.0.remove("fault"),
-            false => candidate.0.insert("fault".to_owned(), Value::Array(faults)),
+        if faults.is_empty() {
+            candidate.0.remove("fault")
+        } else {
+            candidate.0.insert("fault".to_owned(), Value::Array(faults))
         };
         candidate
     }

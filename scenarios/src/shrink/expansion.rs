@@ -73,9 +73,10 @@ fn replace(
     // replaced fault is recurring or triggered, accept up to as many operations as the original run
     // had, because fixed times are easier to read. Otherwise, accept no increase.
     let is_timed = |fault: &Table| !fault.contains_key("every") && !fault.contains_key("on");
-    let limit = match start.faults()[range.clone()].iter().all(is_timed) {
-        true => search.best.fault_operations(),
-        false => search.max_fault_operations.max(search.best.fault_operations()),
+    let limit = if start.faults()[range.clone()].iter().all(is_timed) {
+        search.best.fault_operations()
+    } else {
+        search.max_fault_operations.max(search.best.fault_operations())
     };
     search.tentatively(|search| {
         if !search.attempt(&with(occurrences.concat())) {

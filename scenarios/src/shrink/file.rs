@@ -53,7 +53,9 @@ pub(super) fn write(
     }
     if !explanation.is_empty() {
         page += "#\n";
-        explanation.iter().for_each(|sentence| page += &comment(sentence));
+        for sentence in explanation {
+            page += &comment(sentence);
+        }
     }
     let title = format!("{}: a counterexample to {property}", search.entry.name);
     let candidate = search.best.candidate.with(&["title"], json!(title));

@@ -32,8 +32,7 @@ use rehearsal_sim::record::{Record, RunVerdict, Violation, ViolationKind};
 use self::candidate::Candidate;
 use self::search::ShrinkSearch;
 use crate::control::Control;
-use crate::load::Loaded;
-use crate::load::load_candidate;
+use crate::load::{Loaded, load_candidate};
 use crate::report::Report;
 
 /// Runs plans on behalf of the shrinker.

@@ -212,10 +212,7 @@ fn clog(rng: &mut SwarmRng, env: &FamilyEnv, output: &mut FamilyOutput) {
 }
 
 fn swizzle(rng: &mut SwarmRng, env: &FamilyEnv, output: &mut FamilyOutput) {
-    let target = match rng.percent(50) {
-        true => "minority",
-        false => env.first_role(),
-    };
+    let target = if rng.percent(50) { "minority" } else { env.first_role() };
     let (every, lasts) = (env.interval(rng), env.lasts(rng));
     output.fault(json!({ "every": every, "for": lasts, "swizzle": target }));
 }
@@ -247,9 +244,10 @@ fn one_way(rng: &mut SwarmRng, env: &FamilyEnv, output: &mut FamilyOutput) {
         return;
     }
     let (one, all) = (env.random_target(rng), env.first_role());
-    let ends = match rng.percent(50) {
-        true => json!({ "from": one, "to": all }),
-        false => json!({ "from": all, "to": one }),
+    let ends = if rng.percent(50) {
+        json!({ "from": one, "to": all })
+    } else {
+        json!({ "from": all, "to": one })
     };
     let (every, lasts) = (env.interval(rng), env.lasts(rng));
     output.fault(json!({ "every": every, "for": lasts, "one_way": ends }));
@@ -278,10 +276,7 @@ fn crash(rng: &mut SwarmRng, env: &FamilyEnv, output: &mut FamilyOutput) {
 }
 
 fn crash_of_many(rng: &mut SwarmRng, env: &FamilyEnv, output: &mut FamilyOutput) {
-    let target = match rng.percent(50) {
-        true => "majority",
-        false => env.first_role(),
-    };
+    let target = if rng.percent(50) { "majority" } else { env.first_role() };
     let every = rng.exponential(Span(env.heal.0 / 8), env.heal);
     let down = duration_value(rng.span(Span::millis(1), Span::secs(1)));
     output.fault(json!({ "every": every, "restart_after": down, "crash": target }));

@@ -18,10 +18,8 @@ pub(super) fn scenario_text(
 ) -> (String, Vec<&'static str>) {
     let (mut scenario, enabled) = scenario_json(swarm, seed, profile, swarm.budget.is_none());
     scenario.insert(crate::generated::KEY.to_owned(), json!(true));
-    let families = match enabled.is_empty() {
-        true => "no fault families".to_owned(),
-        false => enabled.join(", "),
-    };
+    let families =
+        if enabled.is_empty() { "no fault families".to_owned() } else { enabled.join(", ") };
     let head = format!(
         "# Scenario generated from {} for seed {seed}: profile {profile}, {families}.\n{}\n",
         swarm.scenario,

@@ -296,7 +296,9 @@ fn read_coverage_goals(
             ctx.report(diagnose::unknown_metric(ctx.site(&at), name, &known));
             all = None;
         }
-        all.iter_mut().for_each(|all| all.push(name.to_owned()));
+        if let Some(all) = &mut all {
+            all.push(name.to_owned());
+        }
     }
     all
 }

@@ -197,9 +197,10 @@ pub fn load(
     let text = sources.text(source);
     let mut reader = Reader { ctx, text, catalog, trials, scenario: &scenario };
     let points = reader.points(&table, set)?;
-    let wrong_points = match reader.ctx.findings.is_empty() {
-        true => reader.wrong_points(&table, &points)?,
-        false => Vec::new(),
+    let wrong_points = if reader.ctx.findings.is_empty() {
+        reader.wrong_points(&table, &points)?
+    } else {
+        Vec::new()
     };
     let findings = reader.ctx.findings;
     if !findings.is_empty() {

@@ -107,7 +107,9 @@ mod tests {
     fn digest_depends_on_order_and_content() {
         let of = |words: &[u64]| {
             let mut digest = Digest::default();
-            words.iter().for_each(|word| digest.word(*word));
+            for word in words {
+                digest.word(*word);
+            }
             digest
         };
         assert_eq!(of(&[1, 2, 3]), of(&[1, 2, 3]));

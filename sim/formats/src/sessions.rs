@@ -169,7 +169,9 @@ fn numbered(sessions: Vec<Vec<Transaction>>) -> Sessions {
 /// Parses dbcop's JSON: an array of sessions, or an object that has one under `data` or `sessions`.
 pub(super) fn read_dbcop(source: &Source<'_>) -> Result<ParserOutput, ReadError> {
     let mut values = json::values(source)?;
-    values.iter_mut().for_each(|(_, value)| value.normalize(Format::Dbcop));
+    for (_, value) in &mut values {
+        value.normalize(Format::Dbcop);
+    }
     if let [(at, Value::Map(_))] = &values[..] {
         let (at, map) = (*at, values[0].1.clone());
         let inner = map.get("data").or_else(|| map.get("sessions")).and_then(Value::items);

@@ -83,7 +83,9 @@ impl Value {
             }
             Value::List(items) => items.iter_mut().for_each(|item| item.normalize(format)),
             Value::Set(items) => {
-                items.iter_mut().for_each(|item| item.normalize(format));
+                for item in items.iter_mut() {
+                    item.normalize(format);
+                }
                 items.compact_sort();
                 items.dedup();
             }

@@ -12,8 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Measured, RunSummary, RunVerdict};
 use crate::evidence::Evidence;
-use crate::metrics::MetricDefinitions;
-use crate::metrics::Metrics;
+use crate::metrics::{MetricDefinitions, Metrics};
 use crate::time::{SimTime, Span};
 
 const PREFIX: &str = "evidence.";
@@ -194,8 +193,12 @@ impl EvidenceWriter<'_> {
 
     /// Stores the start of a stall at the end of the run, and the age of the oldest pending operation.
     pub(crate) fn liveness(&mut self, stalled_since: Option<SimTime>, pending: Option<Span>) {
-        stalled_since.iter().for_each(|since| self.put("stalled_since|", "", "", since.0));
-        pending.iter().for_each(|age| self.put("pending|", "", "", age.0));
+        if let Some(since) = &stalled_since {
+            self.put("stalled_since|", "", "", since.0);
+        }
+        if let Some(age) = &pending {
+            self.put("pending|", "", "", age.0);
+        }
     }
 
     pub(crate) fn unserved(&mut self) {
@@ -207,7 +210,9 @@ impl EvidenceWriter<'_> {
         if was_idle {
             self.put("idle_under_faults|", "", "", 0);
         }
-        is_read_back.iter().for_each(|is| self.put("read_back|", "", "", u64::from(*is)));
+        if let Some(is) = &is_read_back {
+            self.put("read_back|", "", "", u64::from(*is));
+        }
     }
 
     pub(crate) fn key_figure(&mut self, index: u64, metric: &str, label: &str) {

@@ -310,7 +310,9 @@ mod tests {
         // The counts are much burstier than those of a Poisson process, whose variance equals its
         // mean.
         let mut counts = vec![0.0; 2_000];
-        all.iter().for_each(|at| counts[(at / SECOND) as usize] += 1.0);
+        for at in all.iter() {
+            counts[(at / SECOND) as usize] += 1.0;
+        }
         let mean = all.len() as f64 / 2_000.0;
         let variance = counts.iter().map(|n| (n - mean) * (n - mean)).sum::<f64>() / 2_000.0;
         assert!(variance > 50.0 * mean, "{variance} and {mean}");

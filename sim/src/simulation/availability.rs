@@ -57,7 +57,9 @@ impl Outages {
         }
         changes.sort_unstable();
         let mut outages = Outages { window, ..Outages::default() };
-        changes.into_iter().for_each(|(at, change)| outages.record(at, change));
+        for (at, change) in changes {
+            outages.record(at, change);
+        }
         outages
     }
 

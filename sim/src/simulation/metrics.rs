@@ -7,8 +7,7 @@ use super::leadership::{CANDIDATE, Leadership};
 use super::operation_log::ALL_TIME;
 use crate::assessment::Assessment;
 use crate::catalog::ENGINE_METRICS;
-use crate::metrics::Metrics;
-use crate::metrics::{MetricDefinitions, UNITS, needs_sample};
+use crate::metrics::{MetricDefinitions, Metrics, UNITS, needs_sample};
 use crate::plan::Fault;
 use crate::record::{EvidenceWriter, Health};
 use crate::skew::Skew;
@@ -88,7 +87,9 @@ impl<'a> dyn Engine<'a> + '_ {
         let unchecked = run.unchecked.iter().map(|(name, _)| *name);
         missing.extend(unchecked.filter(|name| run.metrics.contains_key(*name)));
         let mut writer = EvidenceWriter(&mut run.metrics);
-        missing.iter().for_each(|name| writer.no_data(name));
+        for name in &missing {
+            writer.no_data(name);
+        }
 
         let mut definitions = MetricDefinitions::default();
         definitions.add_probes(self.env().metadata.probes);

@@ -2,8 +2,7 @@
 
 use super::engine::Engine;
 use super::operation_log::{Status, latency};
-use crate::metrics::Metrics;
-use crate::metrics::places;
+use crate::metrics::{Metrics, places};
 use crate::plan::Place;
 
 impl<'a> dyn Engine<'a> + '_ {

@@ -261,9 +261,10 @@ impl<'a> dyn Engine<'a> + '_ {
         } else if !aftermath.rows.is_empty() {
             measured += &aftermath.describe(limit);
         }
-        match span <= most && !is_over {
-            true => Finding::undecided(&measured, evidence),
-            false => Finding::new(&measured, span <= most, evidence),
+        if span <= most && !is_over {
+            Finding::undecided(&measured, evidence)
+        } else {
+            Finding::new(&measured, span <= most, evidence)
         }
     }
 }

@@ -92,7 +92,7 @@ impl<T: Clone + Ord + Hash> Timers<T> {
         match &self.others {
             Others::Few(list) => all.extend_from_slice(list),
             Others::Many(map) => {
-                all.extend(map.iter().map(|(timer, armed)| (timer.clone(), *armed)))
+                all.extend(map.iter().map(|(timer, armed)| (timer.clone(), *armed)));
             }
         }
         all.compact_sort_by(compare);

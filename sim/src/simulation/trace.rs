@@ -194,7 +194,9 @@ impl Tracer {
     pub(crate) fn drain_into(&mut self, mut other: Option<&mut Tracer>) -> Vec<TraceRow> {
         let mut rows = Vec::new();
         self.rows.drain(&self.streams, &mut |row| {
-            other.iter_mut().for_each(|other| other.copy(&row));
+            if let Some(other) = &mut other {
+                other.copy(&row);
+            }
             rows.push(row.to_row());
         });
         rows

@@ -220,9 +220,10 @@ impl<'a> dyn Engine<'a> + '_ {
             run.warn_as(WarningKind::Coverage, "a fault began after the last operation");
         }
         if operations.ok > 0 && matches!(results.progress, Progress::TooEarly(_)) {
-            run.warn(match results.stall.as_ref().is_some_and(|stall| stall.is_partial) {
-                true => "some clients, kinds of operation or keys were not served at the end",
-                false => "operations were not succeeding at the end",
+            run.warn(if results.stall.as_ref().is_some_and(|stall| stall.is_partial) {
+                "some clients, kinds of operation or keys were not served at the end"
+            } else {
+                "operations were not succeeding at the end"
             });
         }
         if operations.ok > 1 && results.history.is_some() && self.checker().has_only_blind_writes()
@@ -260,7 +261,9 @@ impl<'a> dyn Engine<'a> + '_ {
         if self.plan().fault_check().is_generated {
             writer.generated();
         }
-        unchecked.iter().for_each(|(metric, _)| writer.undecided(metric));
+        for (metric, _) in &unchecked {
+            writer.undecided(metric);
+        }
         self.unmeasured_leadership().0.iter().for_each(|metric| writer.undecided(metric));
         for (index, (metric, label)) in (0..).zip(figures) {
             writer.key_figure(index, metric, label);

@@ -96,7 +96,9 @@ impl Protocol for Busy {
             }
             Input::Timer(Timer::Patience) => {
                 let pending: Vec<CallId> = self.pending.iter().copied().collect();
-                pending.into_iter().for_each(|call| self.send_request(call, fx));
+                for call in pending {
+                    self.send_request(call, fx);
+                }
             }
             Input::Call { id, .. } => {
                 self.pending.insert(id);

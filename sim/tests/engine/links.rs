@@ -442,7 +442,9 @@ fn connectivity(servers: u32, seed: u64, what: Fault) -> Vec<Vec<u32>> {
         let to = rest.split(' ').next().expect("a receiver");
         received[number(to) as usize].push(number(from));
     }
-    received.iter_mut().for_each(|received| received.sort_unstable());
+    for received in &mut received {
+        received.sort_unstable();
+    }
     received
 }
 

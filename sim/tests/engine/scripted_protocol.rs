@@ -349,9 +349,10 @@ impl Protocol for Scripted {
     /// Handles SIGTERM. Without an `On::Stop` rule, the node exits immediately.
     fn stop(&mut self, fx: &mut Effects<'_, Scripted>) {
         let me = fx.me().0;
-        match fx.config().rules.iter().any(|(node, on, _)| (*node, *on) == (me, On::Stop)) {
-            true => self.apply_rules(On::Stop, fx),
-            false => fx.exit("SIGTERM"),
+        if fx.config().rules.iter().any(|(node, on, _)| (*node, *on) == (me, On::Stop)) {
+            self.apply_rules(On::Stop, fx);
+        } else {
+            fx.exit("SIGTERM");
         }
     }
 
@@ -381,7 +382,9 @@ impl Scripted {
         for (_, _, actions) in
             config.rules.iter().filter(|(node, when, _)| (*node, *when) == (me, on))
         {
-            actions.iter().for_each(|action| self.perform(*action, fx));
+            for action in actions {
+                self.perform(*action, fx);
+            }
         }
     }
 

@@ -137,9 +137,10 @@ fn check_many(
                     Verdict::Fail(_) => violated += 1,
                     Verdict::Inconclusive(_) => inconclusive += 1,
                 }
-                match args.json {
-                    true => console::out(&format!("{}\n", checked.json()))?,
-                    false => console::out(&checked.line(width))?,
+                if args.json {
+                    console::out(&format!("{}\n", checked.json()))?;
+                } else {
+                    console::out(&checked.line(width))?;
                 }
             }
             Err(failure) => {

@@ -68,9 +68,10 @@ fn matrix(page: &Page, variants: &Variants, jobs: Option<u16>) -> Result<Finishe
     let names = compared.variants.iter().map(|variant| {
         let value = |(at, axis): (usize, &rehearsal_reports::comparison::Axis)| {
             let value = &axis.values[variant.values[at]];
-            match value.starts_with(char::is_alphabetic) && value.parse::<bool>().is_err() {
-                true => value.clone(),
-                false => format!("{} = {value}", setting_name(&axis.key)),
+            if value.starts_with(char::is_alphabetic) && value.parse::<bool>().is_err() {
+                value.clone()
+            } else {
+                format!("{} = {value}", setting_name(&axis.key))
             }
         };
         axes().map(value).collect::<Vec<_>>().join(", ")
@@ -115,11 +116,10 @@ fn ended(page: &Page, heads: &[RunSummary]) -> DemoOutcome {
             head.violations.iter().any(|one| one.property == *breaks)
                 || head.expected_violations().any(|property| property == breaks)
         };
-        return match heads.iter().all(is_broken) {
-            true => DemoOutcome::Broke(breaks.clone()),
-            false => {
-                DemoOutcome::Otherwise(format!("expected a violation of {breaks}, but found none"))
-            }
+        return if heads.iter().all(is_broken) {
+            DemoOutcome::Broke(breaks.clone())
+        } else {
+            DemoOutcome::Otherwise(format!("expected a violation of {breaks}, but found none"))
         };
     }
     let why = |head: &RunSummary| {

@@ -75,9 +75,10 @@ fn pages_of(catalog: &[Entry], demo: &Demo, index: usize) -> Result<Vec<Page>, F
             check_budget: RunOptions::QUIET.check_budget,
         };
         let mut variants = scenario.load_all_quietly(catalog)?;
-        let runs = match variants.axes.is_empty() || spec.point.is_some() {
-            true => Runs::One(Box::new(variants.points.pop().expect("a scenario has a point"))),
-            false => Runs::Matrix(Box::new(variants)),
+        let runs = if variants.axes.is_empty() || spec.point.is_some() {
+            Runs::One(Box::new(variants.points.pop().expect("a scenario has a point")))
+        } else {
+            Runs::Matrix(Box::new(variants))
         };
         let id = demo.id.to_lowercase();
         // Demo IDs contain no dots, so these file names cannot collide.

@@ -74,13 +74,9 @@ pub(crate) fn main(catalog: &[Entry], args: &Args) -> Result<Exit, Failure> {
         [&args.csv, &args.junit, &args.gradescope].into_iter().flatten().map(PathBuf::as_path);
     let own: Vec<&Path> = files.chain([&*out]).collect();
     let not_submissions = [&own[..], &[Path::new(&args.exercise)]].concat();
-    let class::Class { submissions: mut class, skipped } = class::find(
-        &args.submissions,
-        args.student.as_deref(),
-        &exercise,
-        &not_submissions,
-        &console::warn,
-    )?;
+    let (path, student) = (&args.submissions, args.student.as_deref());
+    let class::Class { submissions: mut class, skipped } =
+        class::find(path, student, &exercise, &not_submissions, &console::warn)?;
     if args.gradescope.is_some() && class.len() > 1 {
         return Err(Failure::new(
             format!("--gradescope takes one submission, but there are {}", class.len()),

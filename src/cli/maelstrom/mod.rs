@@ -62,9 +62,12 @@ fn command(test: &Test) -> Result<Vec<String>, Failure> {
     test.reject_unsupported()?;
     let is_sweep = test.test_count > 1;
     let mut words = vec![if is_sweep { "sweep" } else { "run" }.to_owned(), BASE.to_owned()];
-    let mut add = |name: &str, value: String| match value.starts_with('-') {
-        true => words.push(format!("{name}={value}")),
-        false => words.extend([name.to_owned(), value]),
+    let mut add = |name: &str, value: String| {
+        if value.starts_with('-') {
+            words.push(format!("{name}={value}"));
+        } else {
+            words.extend([name.to_owned(), value]);
+        }
     };
     if is_sweep {
         let first = test.seed.unwrap_or(1);

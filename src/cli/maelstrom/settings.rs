@@ -15,9 +15,10 @@ pub(super) fn of(test: &Test) -> Result<Vec<String>, Failure> {
         format!("cluster.clients={clients}"),
         format!("duration={}s", test.time_limit),
         // A scenario's rate must be positive, so a test without requests starts them too late.
-        match test.rate > 0.0 {
-            true => format!("workload.rate={}/s", test.rate),
-            false => format!("workload.start={}s", test.time_limit),
+        if test.rate > 0.0 {
+            format!("workload.rate={}/s", test.rate)
+        } else {
+            format!("workload.start={}s", test.time_limit)
         },
     ];
     set.extend((!is_zero_based).then(|| "maelstrom.zero_based_ids=false".to_owned()));

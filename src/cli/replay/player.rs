@@ -152,9 +152,10 @@ impl<'a> Player<'a> {
             return Err(Failure::new("missing event", help));
         }
         let mut rows = self.record.trace.rows();
-        let found = match forward {
-            true => rows.find(|row| row.id > from && self.matches(row, &words)),
-            false => rows.rev().find(|row| row.id < from && self.matches(row, &words)),
+        let found = if forward {
+            rows.find(|row| row.id > from && self.matches(row, &words))
+        } else {
+            rows.rev().find(|row| row.id < from && self.matches(row, &words))
         };
         found.map(|row| row.id).ok_or_else(|| {
             let direction = if forward { "after" } else { "before" };

@@ -135,9 +135,10 @@ fn run_job(job: &Job<'_>) -> Result<Exit, Failure> {
     let written = junit::save(args.output.junit.as_deref(), "sweep", &[suite])
         .and_then(|()| finished.store());
     // Print the results even if they could not be stored.
-    console::out(&match args.output.json {
-        true => options::with_load_warnings(&finished.json(), &[&variants.remarks]),
-        false => finished.text(args, written.is_ok())?,
+    console::out(&if args.output.json {
+        options::with_load_warnings(&finished.json(), &[&variants.remarks])
+    } else {
+        finished.text(args, written.is_ok())?
     })?;
     if args.output.json
         && let Some(note) = baseline::version_note(&finished.summary)
@@ -211,11 +212,10 @@ impl Finished<'_> {
         let mut text = String::new();
         let written =
             table::head(&mut text, summary, &overrides, &self.report.answer()).and_then(|()| {
-                match args.output.verbose {
-                    true => table::details(&mut text, summary, self.is_idle, first.as_ref(), code),
-                    false => {
-                        short::details(&mut text, self, args.output.failures, first.as_mut(), code)
-                    }
+                if args.output.verbose {
+                    table::details(&mut text, summary, self.is_idle, first.as_ref(), code)
+                } else {
+                    short::details(&mut text, self, args.output.failures, first.as_mut(), code)
                 }
             });
         written.expect("writing to a String cannot fail");

@@ -127,7 +127,9 @@ fn picture(check: &Check, verdict: &Verdict) -> Option<String> {
             None => lines.push(Expected { name, points: vec![point] }),
         }
     }
-    lines.iter_mut().for_each(|line| line.points.compact_sort_by(|a, b| a.at.total_cmp(&b.at)));
+    for line in &mut lines {
+        line.points.compact_sort_by(|a, b| a.at.total_cmp(&b.at));
+    }
     let measure = verdict.points.first()?.expects.first()?.name.clone();
     let (about, along) = (check.title.clone(), by.text().to_owned());
     agreement::draw(&Agreement { about, along, measure, lines })

@@ -26,9 +26,10 @@ pub(super) fn json(verdicts: &[Verdict]) -> String {
 /// Formats one check. `wrong` is set for `--wrong`, which runs the check with a setting that it
 /// must reject.
 pub(super) fn text(verdict: &Verdict, wrong: bool) -> String {
-    let badge = print::badge(match verdict.holds {
-        true => rehearsal_sim::record::RunVerdict::Pass,
-        false => rehearsal_sim::record::RunVerdict::Fail,
+    let badge = print::badge(if verdict.holds {
+        rehearsal_sim::record::RunVerdict::Pass
+    } else {
+        rehearsal_sim::record::RunVerdict::Fail
     });
     let (check, title) = (escape_controls(&verdict.check), escape_controls(&verdict.title));
     let outcome = match (wrong, verdict.rejected) {
@@ -99,7 +100,9 @@ fn rows(verdict: &Verdict) -> String {
     // Omit the point column if it is empty.
     let is_named = lines.iter().skip(1).any(|line| !line[1].is_empty());
     if !is_named {
-        lines.iter_mut().for_each(|line| drop(line.remove(1)));
+        for line in &mut lines {
+            drop(line.remove(1));
+        }
     }
     let mut left = vec![true; lines[0].len()];
     left.last_mut().into_iter().for_each(|runs| *runs = false);

@@ -316,9 +316,10 @@ fn place_columns(variants: &[Variant], verbose: bool) -> Vec<String> {
     let names: BTreeSet<&str> =
         heads.flat_map(RunSummary::client_places).map(|(name, _)| name).collect();
     let columns = |prefix: &'static str| names.iter().map(move |name| [prefix, name].concat());
-    match verbose {
-        true => columns(places::P50).chain(columns(places::P99)).collect(),
-        false => columns(places::P50).take(MAX_PLACES).collect(),
+    if verbose {
+        columns(places::P50).chain(columns(places::P99)).collect()
+    } else {
+        columns(places::P50).take(MAX_PLACES).collect()
     }
 }
 

@@ -55,7 +55,9 @@ impl Imported {
     #[track_caller]
     fn assert_has(&self, parts: &[&str]) {
         let scenario = self.scenario.replace(", timeout = \"60s\"", "");
-        parts.iter().for_each(|part| assert!(scenario.contains(part), "{part}\n{scenario}"));
+        for part in parts {
+            assert!(scenario.contains(part), "{part}\n{scenario}");
+        }
     }
 }
 

@@ -56,7 +56,9 @@ fn starts() -> BTreeMap<&'static str, Vec<Start>> {
         }
         all.entry(entry.name).or_default().push(Start { case: Case::parse(name), table });
     };
-    CATALOG.iter().for_each(|entry| add(entry, entry.name, &[&support::starter(entry)]));
+    for entry in CATALOG {
+        add(entry, entry.name, &[&support::starter(entry)]);
+    }
     for bundled in library::ALL {
         let variants = load_all(&Request::of(bundled.name), CATALOG).unwrap();
         let sources = variants.snapshot();
@@ -164,7 +166,9 @@ fn find_witnesses() {
             let mut cost = |start: &Start| sweep.control(&start.case).unwrap().events;
             starts.retain(|start| cost(start) <= MAX_WITNESS_EVENTS);
             starts.sort_by_key(cost);
-            keys.iter().for_each(|key| sweep.search(entry, key, starts));
+            for key in &keys {
+                sweep.search(entry, key, starts);
+            }
         }
         keys.retain(|key| !sweep.is_covered(key));
         sweep.failures.extend(keys.iter().map(|key| format!("write a witness for {}", key.name)));

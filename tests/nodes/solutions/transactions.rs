@@ -49,9 +49,12 @@ impl Service for Store {
                 *own = version.max(own.clone());
             }
         }
-        let refuses = |micro: &Value| match micro[0] == "r" {
-            true => node.variant == "ignores-reads",
-            false => node.variant == "ignores-writes",
+        let refuses = |micro: &Value| {
+            if micro[0] == "r" {
+                node.variant == "ignores-reads"
+            } else {
+                node.variant == "ignores-writes"
+            }
         };
         let is_served = kind == "txn" && !body["txn"].as_array().unwrap().iter().any(refuses);
         is_served.then(|| json!({ "txn": self.transact(node, body["txn"].clone()) }))

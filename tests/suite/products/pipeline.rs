@@ -21,9 +21,8 @@ const OVERLOAD: &str = "input={every='50ms',records=3000} job.cost=100ms \
 /// `flink.execution.checkpointing.`.
 fn overrides(settings: &str) -> Vec<String> {
     let settings = settings.replace("ck.", "flink.execution.checkpointing.");
-    let qualify = |key: &str| match key.starts_with("duration") {
-        true => key.to_owned(),
-        false => format!("pipeline.{key}"),
+    let qualify = |key: &str| {
+        if key.starts_with("duration") { key.to_owned() } else { format!("pipeline.{key}") }
     };
     settings.split_whitespace().map(qualify).collect()
 }

@@ -61,7 +61,9 @@ impl Replay {
             ("ResultsConsumed", &[partition, offset, count, ref items @ ..]) => {
                 self.logs.seek(1, partition, offset);
                 self.logs.seek(1, partition, offset + count);
-                items.iter().for_each(|id| _ = self.delivered.entry(*id).or_insert(line.at));
+                for id in items {
+                    _ = self.delivered.entry(*id).or_insert(line.at);
+                }
             }
             (word, _) if word == "JobCommitted" || is_offsets && line.text.contains('{') => {
                 let offsets = line.text.rsplit_once('{').unwrap().1.split_once('}').unwrap().0;
@@ -125,9 +127,10 @@ pub(super) fn recount(drains: bool, run: &Record) -> Recount {
         largest(logs.map(|log| if log.has_markers { 0 } else { log.max_lag }..=log.max_lag))
     };
     let has_repartition = replay.logs.0.keys().any(|(topic, _)| *topic == 3);
-    let input_lag = match replay.has_transactional_offsets || has_repartition {
-        true => *lag(0).start()..=u64::MAX,
-        false => lag(0),
+    let input_lag = if replay.has_transactional_offsets || has_repartition {
+        *lag(0).start()..=u64::MAX
+    } else {
+        lag(0)
     };
     let either = largest([input_lag.clone(), lag(1)].into_iter());
     let mut recount = vec![

@@ -125,7 +125,9 @@ fn combinations(
 fn dependence(found: &[(Combination, usize, Vec<usize>)], total: f64) -> f64 {
     let mut shares: BTreeMap<Target, f64> = BTreeMap::new();
     for (targets, weight, _) in found {
-        targets.iter().for_each(|to| *shares.entry(*to).or_default() += *weight as f64 / total);
+        for to in targets {
+            *shares.entry(*to).or_default() += *weight as f64 / total;
+        }
     }
     let excess = |(targets, weight, _): &(Combination, usize, _)| {
         let chance = |(to, share): (_, &f64)| {

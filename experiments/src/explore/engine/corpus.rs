@@ -97,9 +97,10 @@ impl Corpus {
     /// Selects the settings of a run that reached a rare state, such as a snapshot transfer.
     pub(super) fn select_setup(&mut self, rng: &mut Rng) -> Option<Arc<Setup>> {
         let has_quorums = !self.states[Abstraction::Quorum as usize].is_empty();
-        let abstraction = match has_quorums && rng.percent(50) {
-            true => Abstraction::Quorum,
-            false => Abstraction::Transition,
+        let abstraction = if has_quorums && rng.percent(50) {
+            Abstraction::Quorum
+        } else {
+            Abstraction::Transition
         };
         let state = tournament(&mut self.states[abstraction as usize], |_| 1, rng)?;
         Some(Arc::clone(&state.parent.candidate.setup))

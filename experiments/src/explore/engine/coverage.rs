@@ -110,7 +110,9 @@ pub(super) fn summarize(plan: &Plan, steps: &[Step]) -> Summary {
     let nodes = vec![Node::default(); plan.nodes.len()];
     let mut observer =
         Observer { plan, nodes, seen: vec![0; 2_048], records: Records::new(plan), summary };
-    steps.iter().for_each(|step| observer.step(step));
+    for step in steps {
+        observer.step(step);
+    }
     Summary { deliveries: sample_deliveries(steps), ..observer.summary }
 }
 

@@ -147,9 +147,10 @@ impl Mutation<'_> {
             .filter(|kind| kinds.contains(kind))
             .collect();
         if let Some(kind) = self.generator.rng.pick(&kinds) {
-            let length = match self.generator.rng.percent(60) {
-                true => self.generator.length(*kind, self.generator.space.latency * 4),
-                false => horizon - self.step.at.0,
+            let length = if self.generator.rng.percent(60) {
+                self.generator.length(*kind, self.generator.space.latency * 4)
+            } else {
+                horizon - self.step.at.0
             };
             self.generator.inject(*kind, &self.site(), length);
         }

@@ -74,7 +74,9 @@ pub(super) fn search(
             |outcome| (outcome.counterexample.is_some() && !keeps_going) || is_late(),
             |event| {
                 if let Event::Next(index, outcome) = event {
-                    indicator.iter_mut().for_each(|indicator| indicator.finished(false));
+                    if let Some(indicator) = &mut indicator {
+                        indicator.finished(false);
+                    }
                     search.add(trial(index), &outcome.observed);
                     result.add(outcome, &mut findings);
                     result.states = search.states() as u64;

@@ -198,9 +198,10 @@ impl Upstream {
         };
         mutant!(fx, Bug::RetryEarnsBudget, (), tokens.deposit());
         let is_paid = tokens.withdraw();
-        match is_paid {
-            true => fx.emit(Event::BudgetSpent { edge: self.edge, budget }),
-            false => fx.count("budget_exhausted", 1),
+        if is_paid {
+            fx.emit(Event::BudgetSpent { edge: self.edge, budget });
+        } else {
+            fx.count("budget_exhausted", 1);
         }
         is_paid
     }

@@ -145,7 +145,9 @@ impl protocol::Message for Message {
             }
             Message::Ack { file, from, to, life, bytes: _ } => [file, from.into(), to.into(), life],
         };
-        words.into_iter().for_each(|word| digest.word(word));
+        for word in words {
+            digest.word(word);
+        }
     }
 }
 

@@ -118,7 +118,9 @@ fn run_both(config: &StationConfig, workload: &[(u64, Event)]) -> [Vec<(usize, u
     reference.work_until(end * PARTS);
     let ended = station.finish(LocalTime(u64::try_from(end).unwrap()));
     let mut ends = [ended.map(|ended| (ended.job, ended.ended.0)).collect(), reference.ends];
-    ends.iter_mut().for_each(|ends| ends.sort());
+    for ends in &mut ends {
+        ends.sort();
+    }
     ends
 }
 

@@ -105,14 +105,10 @@ pub(crate) mod testing {
         let kinds = monitor.kinds();
         assert!(kinds.iter().all(|kind| Event::KINDS.contains(kind)), "{kinds:?}");
         let result = (1..).zip(events).try_for_each(|(nth, (node, event))| {
-            match kinds.contains(&Event::KINDS[event.kind()]) {
-                true => monitor.read(&ObservedEvent {
-                    nth,
-                    at: SimTime::ZERO,
-                    node: NodeId(*node),
-                    event,
-                }),
-                false => Ok(()),
+            if kinds.contains(&Event::KINDS[event.kind()]) {
+                monitor.read(&ObservedEvent { nth, at: SimTime::ZERO, node: NodeId(*node), event })
+            } else {
+                Ok(())
             }
         });
         (monitor, result)

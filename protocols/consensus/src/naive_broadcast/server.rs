@@ -57,7 +57,9 @@ impl Server {
     pub(super) fn boot(records: &[&Command], fx: &mut Fx<'_>) -> Server {
         fx.emit(Event::started(0));
         let mut server = Server::default();
-        records.iter().for_each(|command| server.apply(**command, fx));
+        for command in records {
+            server.apply(**command, fx);
+        }
         server
     }
 

@@ -158,10 +158,7 @@ mod tests {
             states in proptest::collection::vec(proptest::option::of(0..4_u64), 1..6),
             ops in proptest::collection::vec((any::<bool>(), 0..4_u64), 1..6),
         ) {
-            let of = |(reads, value)| match reads {
-                true => Operation::Read { key: 1 },
-                false => Operation::Propose { key: 1, value },
-            };
+            let of = |(reads, value)| if reads { Operation::Read { key: 1 } } else { Operation::Propose { key: 1, value } };
             let ops: Vec<Operation> = ops.into_iter().map(of).collect();
             rehearsal_sim::check::check_model_hints::<RegisterModel>(&states, &ops);
         }

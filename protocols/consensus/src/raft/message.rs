@@ -247,7 +247,9 @@ impl<M: Machine> protocol::Message for Message<M> {
             Message::AppendReply { term, success, prev_index, last_index, round, conflict } => {
                 words(&[*term, u64::from(*success), *prev_index, *last_index]);
                 words(if *round > 0 { std::slice::from_ref(round) } else { &[] });
-                conflict.iter().for_each(|(term, first)| words(&[*term, *first]));
+                if let Some((term, first)) = conflict {
+                    words(&[*term, *first]);
+                }
             }
             Message::Request { session, serial, operation } => {
                 words(&session.digest_fields());

@@ -240,9 +240,10 @@ impl protocol::Config for Config {
             ("processing-time", self.processing_time.longest()),
         ];
         let mut remarks = duration_limits::review(&periods, &delays);
-        let (backoff, backoff_range) = match self.min_backoff == Config::default().min_backoff {
-            true => ("max-backoff", "of at least `min-backoff`"),
-            false => ("min-backoff", "of at most `max-backoff`"),
+        let (backoff, backoff_range) = if self.min_backoff == Config::default().min_backoff {
+            ("max-backoff", "of at least `min-backoff`")
+        } else {
+            ("min-backoff", "of at most `max-backoff`")
         };
         for (key, is_valid, range) in [
             ("threshold", (1.0..=100.0).contains(&self.threshold), "from 1 to 100"),

@@ -64,7 +64,9 @@ impl Branch {
         let own = (0..ACCOUNTS).filter(|account| branch_of(*account, fx) == fx.me());
         let balances = own.map(|account| (account, INITIAL_BALANCE)).collect();
         let mut branch = Branch { balances, ..Branch::default() };
-        records.iter().for_each(|record| branch.apply(**record));
+        for record in records {
+            branch.apply(**record);
+        }
         fx.count("transfer_resumed", u64::from(!branch.outgoing.is_empty()));
         let open: Vec<u64> = branch.outgoing.keys().copied().collect();
         branch.outgoing.values().for_each(|payment| fx.emit(Event::Resumed(payment.wire)));

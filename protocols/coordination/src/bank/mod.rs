@@ -163,7 +163,9 @@ impl protocol::Message for Message {
             Message::Request { ticket, .. } => ticket.digest(digest),
             Message::Credit(transfer) | Message::Taken(transfer) => {
                 let Transfer { from, to, number, amount } = *transfer;
-                [from, to, number, amount].into_iter().for_each(|word| digest.word(word));
+                for word in [from, to, number, amount] {
+                    digest.word(word);
+                }
             }
             Message::Answer { number, reply } => {
                 digest.word(*number);

@@ -116,7 +116,9 @@ impl protocol::Message for Message {
                 [number, token, 0, 0]
             }
         };
-        words.into_iter().for_each(|word| digest.word(word));
+        for word in words {
+            digest.word(word);
+        }
     }
 }
 

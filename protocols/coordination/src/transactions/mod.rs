@@ -170,7 +170,9 @@ impl Protocol for Transactions {
         run.accepts_any_reply();
         if config.mode != Mode::Replicated {
             let leader_metrics = ["failover_ns", "leaderless_ns"];
-            leader_metrics.iter().for_each(|name| run.set_metric(name, 0));
+            for name in &leader_metrics {
+                run.set_metric(name, 0);
+            }
             run.unchecked(&leader_metrics, "only `2pc-raft` has a leader");
         }
     }

@@ -37,7 +37,9 @@ fn respond(to: NodeId, message: Message, event: Event, is_synced: bool, fx: &mut
 impl Participant {
     pub(super) fn new(records: Vec<Record>, fx: &mut Fx<'_>) -> Participant {
         let mut store = Store::default();
-        records.into_iter().for_each(|record| store.apply(record, fx.me()));
+        for record in records {
+            store.apply(record, fx.me());
+        }
         for (id, prepared) in &mut store.prepared {
             prepared.termination.has_restarted = true;
             mutant!(fx, Bug::LocksNotRecovered, (), prepared.lock = None);

@@ -126,9 +126,10 @@ impl Discovery {
             _ => self.expire(),
         }
         self.refreshed = Some(fx.now());
-        (self.pause, self.fruitless) = match is_fruitless {
-            true => (self.config.retry.after(self.fruitless, fx), self.fruitless + 1),
-            false => (self.backoff, 0),
+        (self.pause, self.fruitless) = if is_fruitless {
+            (self.config.retry.after(self.fruitless, fx), self.fruitless + 1)
+        } else {
+            (self.backoff, 0)
         };
     }
 }

@@ -157,7 +157,9 @@ mod tests {
         let ids = [(TRANSACTIONS, 1), (2, u16::MAX), (OFFSETS, 0), (0, 7), (0, 3), (0, 7)]
             .map(|(topic, number)| TopicPartition::new(topic, number));
         let mut map = PartitionMap::default();
-        ids.iter().for_each(|id| _ = map.get_or_insert_with(*id, || *id));
+        for id in &ids {
+            _ = map.get_or_insert_with(*id, || *id);
+        }
         let mut expected = sorted(&ids);
         expected.dedup();
         assert_eq!(Vec::from_iter(map.keys()), expected);

@@ -179,7 +179,9 @@ impl Protocol for MessageQueue {
                     requests.send(broker, 1, Message::Send(item), (call, id), fx);
                 }
                 Received::Quorum((call, id), brokers) => {
-                    brokers.into_keys().for_each(|broker| fx.emit(Event::Accepted { id, broker }));
+                    for broker in brokers.into_keys() {
+                        fx.emit(Event::Accepted { id, broker });
+                    }
                     fx.count("accepted", 1);
                     fx.reply(call, ());
                 }

@@ -203,7 +203,9 @@ impl Clients {
             config.isolation_level = kafka::IsolationLevel::ReadUncommitted;
             self.open_reader(config, fx, |consumer, fx| {
                 consumer.assign(partitions, fx);
-                partitions.iter().for_each(|partition| consumer.set_paused(*partition, true));
+                for partition in partitions {
+                    consumer.set_paused(*partition, true);
+                }
             })
         });
         self.poll(reader, fx);

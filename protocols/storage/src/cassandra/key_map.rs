@@ -59,7 +59,9 @@ mod tests {
     #[test]
     fn small_and_large_keys_keep_their_insertion_order() {
         let mut map = KeyMap::<u32>::default();
-        [u64::MAX, 7, 0, 7, u64::MAX].into_iter().for_each(|key| *map.entry(Key(key)) += 1);
+        for key in [u64::MAX, 7, 0, 7, u64::MAX] {
+            *map.entry(Key(key)) += 1;
+        }
         assert_eq!(map.iter().as_slice(), [(Key(u64::MAX), 2), (Key(7), 2), (Key(0), 1)]);
     }
 }

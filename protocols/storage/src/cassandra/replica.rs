@@ -44,7 +44,9 @@ fn log_records(message: &Message, add: &mut dyn FnMut(Record)) {
             }
         }
         Message::Hints { rows, .. } => {
-            rows.iter().for_each(|(key, row)| add(Record::Row(*key, row.clone())));
+            for (key, row) in rows {
+                add(Record::Row(*key, row.clone()));
+            }
         }
         _ => {}
     }

@@ -184,7 +184,9 @@ mod tests {
                 let both = merged(a, b);
                 assert_eq!(both, merged(b, a));
                 assert_eq!(both, merged(&both, &both));
-                rows.iter().for_each(|c| assert_eq!(merged(&both, c), merged(a, &merged(b, c))));
+                for c in &rows {
+                    assert_eq!(merged(&both, c), merged(a, &merged(b, c)));
+                }
             }
         }
     }

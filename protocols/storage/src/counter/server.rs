@@ -50,7 +50,9 @@ impl Server {
             counters: SortedMap::new(),
             sessions: Sessions::default(),
         };
-        records.iter().for_each(|entry| server.apply(**entry));
+        for entry in records {
+            server.apply(**entry);
+        }
         // The successor's progress is not persisted. Retransmit from the start of the log: the
         // first acknowledgment reports how much the successor has.
         if server.successor.is_some() && !server.log.is_empty() {

@@ -52,7 +52,9 @@ fn mirror(fx: &Fx<'_>) -> Mirror {
 impl Site {
     pub(super) fn new(records: Vec<Record>, fx: &mut Fx<'_>) -> Site {
         let mut site = Site { lane: format!("n{}", fx.me().0 + 1).into(), ..Site::default() };
-        records.into_iter().for_each(|record| site.apply(record, fx));
+        for record in records {
+            site.apply(record, fx);
+        }
         match site.state {
             State::Active => site.start_serving(fx),
             _ if fx.me() == RECOVERY => fx.arm(Timer::Failover, fx.config().failover_timeout),

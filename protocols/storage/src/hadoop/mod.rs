@@ -256,7 +256,9 @@ impl Protocol for Hadoop {
         match self {
             Self::DataNode(datanode, worker) => {
                 datanode.view(view);
-                worker.iter().for_each(|worker| worker.view(view));
+                if let Some(worker) = worker {
+                    worker.view(view);
+                }
             }
             Self::NameNode(namenode) => namenode.view(view),
             Self::JournalNode(journalnode) => journalnode.view(view),

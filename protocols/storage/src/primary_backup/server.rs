@@ -51,7 +51,9 @@ impl Server {
             backups: SortedMap::new(),
             responded: 0,
         };
-        records.iter().for_each(|request| server.apply((*request).clone(), fx));
+        for request in records {
+            server.apply((*request).clone(), fx);
+        }
         server.responded = server.last_index();
         if first == fx.me() && fx.incarnation() == 0 {
             server.become_primary(fx);

@@ -144,7 +144,9 @@ impl protocol::Message for Message {
         if let Message::Cell { cell, .. } | Message::Store { cell, .. } = *self {
             let Stamp { counter, client, number } = cell.stamp;
             let words = [counter, client.into(), number, cell.is_in.into()];
-            words.into_iter().for_each(|word| digest.word(word));
+            for word in words {
+                digest.word(word);
+            }
         }
     }
 }

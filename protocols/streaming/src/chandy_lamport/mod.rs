@@ -160,7 +160,9 @@ impl protocol::Message for Message {
             }
             Message::Heard(sequence) => [sequence, 0, 0, 0],
         };
-        words.into_iter().for_each(|word| digest.word(word));
+        for word in words {
+            digest.word(word);
+        }
     }
 }
 

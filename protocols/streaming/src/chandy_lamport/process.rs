@@ -268,7 +268,9 @@ impl Process {
             self.channels.entry(from).or_default().receive(sequence, message);
         fx.count("came_early", u64::from(sequence > acknowledged));
         deferred.messages.push((from, Message::Heard(acknowledged)));
-        ready.into_iter().for_each(|message| self.deliver(from, message, &mut deferred, fx));
+        for message in ready {
+            self.deliver(from, message, &mut deferred, fx);
+        }
         self.persist_and_release(deferred, fx);
     }
 

@@ -315,7 +315,9 @@ impl Task {
         match state {
             State::Read(partitions) => {
                 let skipped = mutant!(fx, Bug::OffsetBeforeState, 0, 1);
-                partitions.iter_mut().for_each(|partition| partition.next += skipped);
+                for partition in partitions.iter_mut() {
+                    partition.next += skipped;
+                }
             }
             State::Windows(..) => {
                 mutant!(fx, Bug::WatermarkNotSaved, (), state.set_watermark(EventTime::MIN));

@@ -66,9 +66,10 @@ pub(super) fn plan(id: usize, deployment: &Deployment, fx: &Fx<'_>) -> (Vec<Pool
             let records = usize::try_from(batch).unwrap_or(records).clamp(1, records);
             return Capacity { records, sender: 2, receiver: 0 };
         }
-        let remote = match vertex.is_one_to_one(senders) {
-            true => 1,
-            false => senders - hosted.get(&worker).unwrap_or(&0),
+        let remote = if vertex.is_one_to_one(senders) {
+            1
+        } else {
+            senders - hosted.get(&worker).unwrap_or(&0)
         };
         let receiver = if worker == fx.me() { 0 } else { exclusive + floating / remote };
         Capacity { records, sender, receiver }

@@ -67,9 +67,10 @@ impl Outgoing {
     /// `spare` is the number of free buffers in this channel's pool.
     pub(super) fn burst(&self, spare: usize) -> usize {
         let Capacity { records, sender, .. } = self.usage.capacity;
-        let space = match self.is_open() {
-            true => self.fits - self.open.len(),
-            false => self.usage.space(self.next_unsent).unwrap_or(0),
+        let space = if self.is_open() {
+            self.fits - self.open.len()
+        } else {
+            self.usage.space(self.next_unsent).unwrap_or(0)
         };
         match spare.min(sender.saturating_sub(self.held())) {
             0 | 1 => space + 1,
@@ -157,7 +158,9 @@ impl Outgoing {
 
     /// Queues the in-flight buffers saved in an unaligned snapshot.
     pub(super) fn restore(&mut self, unsent: &[Buffer]) {
-        unsent.iter().for_each(|buffer| self.enqueue(buffer.clone()));
+        for buffer in unsent {
+            self.enqueue(buffer.clone());
+        }
     }
 
     /// Inserts an unaligned barrier ahead of all unsent buffers. Returns the overtaken buffers,
@@ -288,12 +291,11 @@ impl Incoming {
             self.told = None; // A duplicate: repeat the acknowledgement.
             return;
         }
-        let mut buffer = match number == self.next {
-            true => Some(buffer),
-            false => {
-                self.early.insert(number, buffer);
-                None
-            }
+        let mut buffer = if number == self.next {
+            Some(buffer)
+        } else {
+            self.early.insert(number, buffer);
+            None
         };
         while let Some(next) = buffer {
             self.next += 1;

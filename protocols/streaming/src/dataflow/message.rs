@@ -308,7 +308,9 @@ impl protocol::Message for Message {
             Message::Ask { call, lookup } => [*call, lookup.key, 0],
             Message::Answer { call, value } => [*call, value.cast_unsigned(), 0],
         };
-        words.into_iter().for_each(|word| digest.word(word));
+        for word in words {
+            digest.word(word);
+        }
     }
 }
 

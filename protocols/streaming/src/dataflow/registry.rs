@@ -118,7 +118,7 @@ impl Registry {
         let awaited = self.connections.iter().filter(|(_, to)| to.awaits_heartbeat);
         requests.extend(awaited.map(|(node, _)| (*node, Message::Here(term))));
         let (now, resend) = (fx.now(), fx.config().resend);
-        for (node, connection) in self.connections.iter_mut() {
+        for (node, connection) in &mut self.connections {
             let mut own = requests.iter().filter(|(to, _)| to == node).peekable();
             if own.peek().is_none() {
                 connection.retry = connection.retry.filter(Retry::has_timed_out);

@@ -204,14 +204,19 @@ fn initial_snapshot(
         return (**first).clone();
     }
     let mut state = first.state.clone();
-    others.iter().for_each(|other| state.absorb(other.state.clone()));
+    for other in others {
+        state.absorb(other.state.clone());
+    }
     let graph = fx.config().graph(deployment.savepoints);
     let (plan, vertex) = (&graph.tasks[id], graph.vertex_of(id));
     let is_log = matches!(vertex.action, Action::Source(_));
     let parallelism = vertex.parallelism;
-    state.retain(plan.part == 0, |key| match is_log {
-        true => key % parallelism as u64 == plan.part as u64,
-        false => task_of(group_of(key, vertex.groups), vertex.groups, parallelism) == plan.part,
+    state.retain(plan.part == 0, |key| {
+        if is_log {
+            key % parallelism as u64 == plan.part as u64
+        } else {
+            task_of(group_of(key, vertex.groups), vertex.groups, parallelism) == plan.part
+        }
     });
     let outputs = plan.outputs.iter().map(|output| output.channels.len()).sum();
     Snapshot::of(state, plan.inputs.len(), outputs)

@@ -118,7 +118,9 @@ impl Worker {
     pub(super) fn disconnect(&mut self, fx: &mut Fx<'_>) {
         let attempts: Vec<u64> =
             self.deployments.values().map(|deployment| deployment.attempt).collect();
-        attempts.into_iter().for_each(|attempt| self.fail(attempt, fx));
+        for attempt in attempts {
+            self.fail(attempt, fx);
+        }
         (self.session.leader, self.session.registration) = (None, Retry::sent(fx.now()));
         fx.disarm(Timer::Beat);
         send_to_coordinators(&Message::Here(self.session.process_id), fx);

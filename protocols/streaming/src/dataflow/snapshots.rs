@@ -232,7 +232,7 @@ impl Worker {
     /// Declines a checkpoint for the tasks that are still uploading, because the store failed to
     /// write one of its snapshots.
     pub(super) fn decline_checkpoint(&mut self, failed: u64, fx: &mut Fx<'_>) {
-        for (&(checkpoint, task), upload) in self.snapshots.iter_mut() {
+        for (&(checkpoint, task), upload) in &mut self.snapshots {
             if checkpoint == failed && upload.status == UploadStatus::InProgress {
                 upload.status = UploadStatus::Failed;
                 send_to_coordinators(&Message::Incomplete { checkpoint, task }, fx);

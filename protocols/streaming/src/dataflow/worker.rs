@@ -152,7 +152,9 @@ impl Worker {
                 sources.push(task.id);
             }
         }
-        sources.into_iter().for_each(|source| self.read(source, fx));
+        for source in sources {
+            self.read(source, fx);
+        }
     }
 
     /// Returns a task if it is running on this worker as part of the given attempt.

@@ -123,9 +123,10 @@ impl<K: Clone + Debug + Ord + Hash, F: Fold> WindowOperator<K, F> {
         let time =
             if rules.uses_processing_time() { EventTime::from_local_time(now) } else { time };
         for window in rules.windows.of(time) {
-            let window = match rules.windows.are_sessions() {
-                true => self.merge_sessions(key, window, rules.touching_sessions_join),
-                false => window,
+            let window = if rules.windows.are_sessions() {
+                self.merge_sessions(key, window, rules.touching_sessions_join)
+            } else {
+                window
             };
             if window.end.plus(rules.allowed_lateness()) <= self.watermark {
                 self.missed += 1;

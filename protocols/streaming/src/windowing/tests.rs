@@ -474,7 +474,9 @@ fn processing_time_windows_close_by_the_clock_and_drop_nothing() {
     assert!(operator.windows.is_empty() && operator.windows.next_timer().is_none());
 
     let (rules, mut operator) = (of(Windows::Session(size)), ProfiledWindowOperator::default());
-    [1_000, 5_000, 14_999].into_iter().for_each(|at| take(&mut operator, &rules, at, 1));
+    for at in [1_000, 5_000, 14_999] {
+        take(&mut operator, &rules, at, 1);
+    }
     assert_eq!(fire_timers(&mut operator, &rules, 24_998), [], "the session was extended");
     take(&mut operator, &rules, 30_000, 1);
     assert_eq!(fire_timers(&mut operator, &rules, 24_999), [(1_000, 24_999, 3)]);

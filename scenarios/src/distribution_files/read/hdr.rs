@@ -87,11 +87,10 @@ fn select<'a>(file: File<'a>, options: &Options<'_>) -> Result<(Table<'a>, &'sta
         .help("keep one run in the file"));
     }
     let Some(table) = tables.pop() else {
-        let help = match file.lines().any(|(line, _)| is_log(line)) {
-            true => "convert this histogram log with HistogramLogProcessor, and use its .hgrm file",
-            false => {
-                "save the whole output of `wrk2 --latency`; plain wrk prints too few percentiles"
-            }
+        let help = if file.lines().any(|(line, _)| is_log(line)) {
+            "convert this histogram log with HistogramLogProcessor, and use its .hgrm file"
+        } else {
+            "save the whole output of `wrk2 --latency`; plain wrk prints too few percentiles"
         };
         return Err(options
             .error("has no table with the columns Value, Percentile and TotalCount")

@@ -258,9 +258,10 @@ impl Object for LockObject {
     type Model = Lock;
 
     fn choose(&mut self, _: &mut Rng, _: &HistoryParams, _: u64, client: u32) -> LockOp {
-        match self.0 == Some(u64::from(client)) {
-            true => LockOp::Release(u64::from(client)),
-            false => LockOp::Acquire(u64::from(client)),
+        if self.0 == Some(u64::from(client)) {
+            LockOp::Release(u64::from(client))
+        } else {
+            LockOp::Acquire(u64::from(client))
         }
     }
 

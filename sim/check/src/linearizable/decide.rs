@@ -49,9 +49,12 @@ pub(super) enum Decision {
 pub(super) fn decide(model: Model, calls: &[Call], budget: Budget) -> (Decision, Engine) {
     // Monitors and the zone algorithm do not search, so they are charged one configuration per
     // operation.
-    let within_budget = |decision| match calls.len() as u64 > budget.configurations {
-        true => Decision::Exhausted { event: 0 },
-        false => decision,
+    let within_budget = |decision| {
+        if calls.len() as u64 > budget.configurations {
+            Decision::Exhausted { event: 0 }
+        } else {
+            decision
+        }
     };
     if let Some(known) = monitor::decide_erased(model, calls) {
         return (within_budget(Decision::from(known == monitor::Decision::Holds)), Engine::Monitor);
@@ -112,10 +115,7 @@ fn first_failing_prefix(
     let (mut low, mut high) = (0, count.checked_sub(1)?);
     while low < high {
         let middle = low + (high - low) / 2;
-        match breaks(middle)? {
-            true => high = middle,
-            false => low = middle + 1,
-        }
+        if breaks(middle)? { high = middle } else { low = middle + 1 }
     }
     Some(high)
 }

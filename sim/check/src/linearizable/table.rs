@@ -126,9 +126,10 @@ impl<M: Sequential> StateTable for Table<M> {
         if reply.is_some_and(|reply| !given.equals(reply)) {
             return None;
         }
-        Some(match grow {
-            true => self.number(after),
-            false => self.0.find(&after).map_or(UNOBSERVED, |number| number + INITIAL),
+        Some(if grow {
+            self.number(after)
+        } else {
+            self.0.find(&after).map_or(UNOBSERVED, |number| number + INITIAL)
         })
     }
 

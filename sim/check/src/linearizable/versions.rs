@@ -104,18 +104,16 @@ impl Versions {
         let (mut low, mut high) = (begin, end);
         while low < high {
             let middle = low + (high - low) / 2;
-            match self.rest(middle, length) < next {
-                true => low = middle + 1,
-                false => high = middle,
-            }
+            if self.rest(middle, length) < next { low = middle + 1 } else { high = middle }
         }
         let first = low;
         high = end;
         while low < high {
             let middle = low + (high - low) / 2;
-            match self.rest(middle, length).starts_with(next) {
-                true => low = middle + 1,
-                false => high = middle,
+            if self.rest(middle, length).starts_with(next) {
+                low = middle + 1;
+            } else {
+                high = middle;
             }
         }
         (first < low).then_some((first, low))

@@ -131,7 +131,9 @@ impl<'a> LogIndex<'a> {
                     }
                     LogStep::Poll(batches) if matches!(access.call.outcome, Outcome::Ok(_)) => {
                         for Batch { key, records } in batches {
-                            records.iter().for_each(|&(offset, value)| hold(*key, offset, value));
+                            for &(offset, value) in records {
+                                hold(*key, offset, value);
+                            }
                         }
                     }
                     _ => {}

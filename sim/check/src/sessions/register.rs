@@ -259,10 +259,8 @@ impl<'h, O: Debug, R: Debug> RegisterChecker<'h, O, R> {
         let is_own = matches!(self.accesses[earlier].0, RegisterAccess::Write(_));
         let source = self.accesses[newer.write].1;
         if is_own || !self.is_never_read_again(call.ended.unwrap_or(call.called), newer) {
-            let guarantee = match is_own {
-                true => Guarantee::ReadYourWrites,
-                false => Guarantee::MonotonicReads,
-            };
+            let guarantee =
+                if is_own { Guarantee::ReadYourWrites } else { Guarantee::MonotonicReads };
             let sentence = format!(
                 "client{session}'s {} on k{key} is older than its own {before}: client{} called \
                  {} after observing {old}",
@@ -274,9 +272,10 @@ impl<'h, O: Debug, R: Debug> RegisterChecker<'h, O, R> {
             return;
         }
         let old_client = self.accesses[write].1.client;
-        let guarantee = match old_client == source.client {
-            true => Guarantee::MonotonicWrites,
-            false => Guarantee::WritesFollowReads,
+        let guarantee = if old_client == source.client {
+            Guarantee::MonotonicWrites
+        } else {
+            Guarantee::WritesFollowReads
         };
         let sentence = format!(
             "client{} called {} on k{key} after {old} of client{old_client}, but client{session} \

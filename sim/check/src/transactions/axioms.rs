@@ -250,9 +250,10 @@ impl<'a> Axioms<'a> {
     /// A superset of the keys in `among` that `txn` writes, computed by scanning the shorter list.
     fn common(&self, txn: u32, among: &[u32]) -> Vec<u32> {
         let own = &self.keys[txn as usize];
-        match own.len() <= among.len() {
-            true => own.clone(),
-            false => among.iter().copied().filter(|&key| self.writes(txn, key)).collect(),
+        if own.len() <= among.len() {
+            own.clone()
+        } else {
+            among.iter().copied().filter(|&key| self.writes(txn, key)).collect()
         }
     }
 

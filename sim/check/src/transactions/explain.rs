@@ -103,9 +103,10 @@ fn line(index: &IndexedHistory, name: usize, txn: u32) -> String {
     };
     let client = call.client;
     let steps = steps(index, txn);
-    let times = match index.has_real_time {
-        true => format!(", invoked at {} and {end}", call.called),
-        false => String::new(),
+    let times = if index.has_real_time {
+        format!(", invoked at {} and {end}", call.called)
+    } else {
+        String::new()
     };
     format!("T{name} is {steps} by client{client}{outcome}{times}")
 }
@@ -211,9 +212,10 @@ pub(super) fn reason(context: &ExplanationContext, step: &Step, (a, b): (usize, 
         WW => {
             let earlier = index.writes.get(context.previous[step.why as usize] as usize);
             let earlier = earlier.map_or(String::new(), |earlier| format!(" {}", earlier.value));
-            let unread = match (context.is_unread)(step.why) {
-                true => " (no read contains the later element)",
-                false => "",
+            let unread = if (context.is_unread)(step.why) {
+                " (no read contains the later element)"
+            } else {
+                ""
             };
             format!("{before} T{b} {verb} {value} to k{key} after T{a} {verb}{earlier}{unread}")
         }

@@ -70,7 +70,9 @@ impl<'a> Execution<'a> {
     ) -> Execution<'a> {
         let keys = index.keys.len();
         let mut starts = vec![0; index.len() + 1];
-        reads.iter().for_each(|read| starts[read.txn as usize + 1] += 1);
+        for read in reads {
+            starts[read.txn as usize + 1] += 1;
+        }
         (0..index.len()).for_each(|txn| starts[txn + 1] += starts[txn]);
         let mut execution = Execution {
             index,
@@ -175,9 +177,10 @@ impl<'a> Execution<'a> {
     fn may_write(&self, txn: u32, key: u32) -> bool {
         let current = self.current[key as usize];
         let is_here = |read: &&RegisterRead| (read.key, read.write) == (key, current);
-        let own = match self.has_snapshot[txn as usize] {
-            true => 0,
-            false => self.reads_of(txn).iter().filter(is_here).count(),
+        let own = if self.has_snapshot[txn as usize] {
+            0
+        } else {
+            self.reads_of(txn).iter().filter(is_here).count()
         };
         let lock = self.locks[key as usize];
         self.remaining_reads[self.slot(key, current)] == own && (lock == NONE || lock == txn)

@@ -25,7 +25,9 @@ pub(crate) fn log_cycles(
             }
         }
     }
-    read_from.iter().for_each(|(write, _)| index.mark_observed(*write));
+    for (write, _) in &read_from {
+        index.mark_observed(*write);
+    }
     let mut builder = GraphBuilder::new(index.len());
     let has_committed =
         |write: u32| index.outcomes[index.writes[write as usize].txn as usize].has_committed();

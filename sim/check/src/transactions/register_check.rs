@@ -92,9 +92,10 @@ impl<'a> Analysis<'a> {
                 && axioms::sessions(index, RequiredEdges::Process, true).len()
                     > axioms::SESSIONS_PER_BATCH;
             let is_needed = level > Level::ReadUncommitted && (*is_ambiguous || is_wide);
-            return match is_needed && findings.is_empty() {
-                true => search::check(index, Level::StrongSessionSnapshotIsolation),
-                false => Answer::Unknown,
+            return if is_needed && findings.is_empty() {
+                search::check(index, Level::StrongSessionSnapshotIsolation)
+            } else {
+                Answer::Unknown
             };
         }
         // The backtracking search needs timestamps for a good initial order. Without them, try the

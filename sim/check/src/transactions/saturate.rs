@@ -85,11 +85,10 @@ pub(super) fn check(
         }
         graph = saturation.graph();
     }
-    match !saturation.forced.is_empty()
-        && greedy_order::finds_execution(index, &graph, reads, false)
-    {
-        true => Answer::Holds,
-        false => Answer::Unknown,
+    if !saturation.forced.is_empty() && greedy_order::finds_execution(index, &graph, reads, false) {
+        Answer::Holds
+    } else {
+        Answer::Unknown
     }
 }
 
@@ -223,9 +222,10 @@ impl Saturation<'_> {
                 ReadSelector::This(write.value),
             );
             let key = index.keys[write.key as usize];
-            let place = match forced.before == forced.other {
-                true => format!("precedes T{reader} and therefore T{source}"),
-                false => format!("follows T{source} and therefore T{reader}"),
+            let place = if forced.before == forced.other {
+                format!("precedes T{reader} and therefore T{source}")
+            } else {
+                format!("follows T{source} and therefore T{reader}")
             };
             reasons.push(format!(
                 "T{a} precedes T{b} because {read} from T{source}, and T{other}, \

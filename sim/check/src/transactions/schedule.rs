@@ -85,12 +85,11 @@ impl<'a> Schedule<'a> {
                 } else {
                     RequiredEdges::RealTime
                 };
-                match (edge.to as usize) < index.len() {
-                    true => {
-                        let cause = schedule.cause(kind, edge.to);
-                        schedule.link(from, schedule.snapshot(edge.to), cause);
-                    }
-                    false => schedule.link(from, edge.to, Cause::Required),
+                if (edge.to as usize) < index.len() {
+                    let cause = schedule.cause(kind, edge.to);
+                    schedule.link(from, schedule.snapshot(edge.to), cause);
+                } else {
+                    schedule.link(from, edge.to, Cause::Required);
                 }
             }
             if has_snapshots && (from as usize) < index.len() {

@@ -22,10 +22,7 @@ pub(crate) fn linearizable_history(
         let called = clocks[client] + rng.below(3);
         let ended = called + rng.below(width);
         clocks[client] = ended + rng.below(2);
-        let value = |rng: &mut Rng| match unique {
-            true => 1 + rng.below(serial),
-            false => rng.below(2),
-        };
+        let value = |rng: &mut Rng| if unique { 1 + rng.below(serial) } else { rng.below(2) };
         let new = if unique { serial } else { rng.below(2) };
         let mut kind = rng.below(weights.iter().sum());
         let operation = match weights.iter().position(|weight| {

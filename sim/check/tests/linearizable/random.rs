@@ -38,9 +38,10 @@ fn small_histories_agree_with_exhaustive_search() {
     for seed in 0..count {
         let mut rng = Rng(seed);
         let unique = rng.chance(60);
-        let size = match rng.chance(6) {
-            true => (4 + rng.below(5), 7 + rng.below(5)),
-            false => (2 + rng.below(3), 3 + rng.below(6)),
+        let size = if rng.chance(6) {
+            (4 + rng.below(5), 7 + rng.below(5))
+        } else {
+            (2 + rng.below(3), 3 + rng.below(6))
         };
         let mut log = linearizable_history(&mut rng, size, unique);
         let is_corrupted = seed % 2 == 1;

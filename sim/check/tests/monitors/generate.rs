@@ -60,9 +60,10 @@ pub(crate) fn linearizable_history<M: Sequential>(
         let called = clock + rng.below(3);
         let ended = called + rng.below(shape.width);
         let is_pending = rng.chance(shape.pending_percent);
-        let effect = match is_pending {
-            true => called + rng.below(3 * shape.width),
-            false => called + rng.below(ended - called + 1),
+        let effect = if is_pending {
+            called + rng.below(3 * shape.width)
+        } else {
+            called + rng.below(ended - called + 1)
         };
         // As in Jepsen, a client with a pending operation continues under a new ID.
         clocks[place] = (ended + pause.max(rng.below(2)), incarnation + u64::from(is_pending));

@@ -182,16 +182,12 @@ fn jepsen_checkers_reject_only_non_linearizable_histories() {
     for seed in 0..20_000 {
         let mut rng = Rng(seed);
         let shape = Shape { clients: 3, count: 9, width: 6, pending_percent: 10, pauses: true };
-        let mut sets =
-            linearizable_history::<Set>(&mut rng, &shape, |rng, serial, _| match rng.chance(50) {
-                true => SetOp::Put(serial),
-                false => SetOp::Read,
-            });
-        let mut counts =
-            linearizable_history::<Counter>(&mut rng, &shape, |rng, _, _| match rng.chance(50) {
-                true => CounterOp::Add(1),
-                false => CounterOp::Read,
-            });
+        let mut sets = linearizable_history::<Set>(&mut rng, &shape, |rng, serial, _| {
+            if rng.chance(50) { SetOp::Put(serial) } else { SetOp::Read }
+        });
+        let mut counts = linearizable_history::<Counter>(&mut rng, &shape, |rng, _, _| {
+            if rng.chance(50) { CounterOp::Add(1) } else { CounterOp::Read }
+        });
         if seed % 2 == 1 {
             crate::monitors::generate::corrupt::<Set>(&mut rng, &mut sets, 3);
             crate::monitors::generate::corrupt::<Counter>(&mut rng, &mut counts, 3);

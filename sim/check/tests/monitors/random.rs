@@ -94,10 +94,7 @@ fn compare<M: Sequential>(
 
 /// Generates a put or a take. `variant` sets their ratio and permutes the values.
 fn put_or_take(rng: &mut Rng, variant: u64, serial: u64) -> QueueOp {
-    match rng.chance(30 + variant % 40) {
-        true => QueueOp::Put(serial ^ (variant % 8)),
-        false => QueueOp::Take,
-    }
+    if rng.chance(30 + variant % 40) { QueueOp::Put(serial ^ (variant % 8)) } else { QueueOp::Take }
 }
 
 #[test]
@@ -165,10 +162,7 @@ fn counters() {
 fn locks() {
     compare::<Lock>("lock", (15, 35), |rng, variant, _, client| {
         let holder = if variant % 5 == 0 && rng.chance(5) { 0 } else { client };
-        match rng.chance(55) {
-            true => LockOp::Acquire(holder),
-            false => LockOp::Release(holder),
-        }
+        if rng.chance(55) { LockOp::Acquire(holder) } else { LockOp::Release(holder) }
     });
 }
 

@@ -148,11 +148,9 @@ fn reordered_and_unwritten_values_are_detected() {
 fn an_exhausted_budget_is_inconclusive() {
     let mut rng = Rng(5);
     let shape = Shape { clients: 5, count: 30, width: 9, pending_percent: 0, pauses: true };
-    let mut log =
-        linearizable_history::<NoHints>(&mut rng, &shape, |rng, serial, _| match rng.chance(50) {
-            true => RegisterOp::Write(serial % 3),
-            false => RegisterOp::Read,
-        });
+    let mut log = linearizable_history::<NoHints>(&mut rng, &shape, |rng, serial, _| {
+        if rng.chance(50) { RegisterOp::Write(serial % 3) } else { RegisterOp::Read }
+    });
     corrupt::<NoHints>(&mut rng, &mut log, 9);
     let budget = Budget { configurations: 10 };
     let Verdict::Inconclusive(why) = sequential_by::<NoHints>(&log, |_| 0, budget) else {

@@ -277,25 +277,21 @@ fn correct_stores_have_no_anomalies() {
         };
         let (log, _) = run(&mut rng, StoreKind::Serializable, shape);
         let level = require(Level::StrictSerializable);
-        let report = match shape.is_list {
-            true => list_append(&log, level),
-            false => rw_register(&log, level),
-        };
+        let report =
+            if shape.is_list { list_append(&log, level) } else { rw_register(&log, level) };
         assert_eq!(names(&report), [""; 0], "seed {seed}: {}", show(&log));
         let is_open = matches!(report.verdict, Verdict::Inconclusive(_));
         assert!(report.verdict == Verdict::Pass || is_open, "seed {seed}: {}", show(&log));
         assert_eq!(report.is_proof, !is_open);
         unproven += u64::from(is_open);
-        let snapshot = match shape.is_list {
-            true => list_append(&log, require(Level::SnapshotIsolation)),
-            false => rw_register(&log, require(Level::SnapshotIsolation)),
+        let snapshot = if shape.is_list {
+            list_append(&log, require(Level::SnapshotIsolation))
+        } else {
+            rw_register(&log, require(Level::SnapshotIsolation))
         };
         assert!(!matches!(snapshot.verdict, Verdict::Fail(_)), "seed {seed}: {}", show(&log));
         let weak = require(rng.pick(&[Level::ReadCommitted, Level::ReadAtomic, Level::Causal]));
-        let report = match shape.is_list {
-            true => list_append(&log, weak),
-            false => rw_register(&log, weak),
-        };
+        let report = if shape.is_list { list_append(&log, weak) } else { rw_register(&log, weak) };
         assert_eq!(names(&report), [""; 0], "seed {seed}: {}", show(&log));
         // The hardest case: registers, whose version order is unknown, on a store with only
         // snapshot isolation.

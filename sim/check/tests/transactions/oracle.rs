@@ -109,9 +109,9 @@ fn commit(known: &[&TxnCall], placed: u32, past: &mut Vec<State>) -> bool {
         });
         if can {
             let mut after = now;
-            micros.iter().for_each(|micro| {
+            for micro in micros {
                 step(&mut after, micro, false);
-            });
+            }
             past.push(after);
             if commit(known, placed | 1 << i, past) {
                 return true;

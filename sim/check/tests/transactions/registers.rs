@@ -58,13 +58,12 @@ fn arbitrary_history(rng: &mut Rng) -> Transactions {
                 .filter(|(other, plan)| *other != txn && plan.contains(&(key, true)))
                 .map(|(other, _)| other)
                 .collect();
-            let value = match writers.is_empty() || rng.chance(10) {
-                true => None,
-                false => Some(rng.pick(&writers)),
-            };
-            steps.push(match is_write {
-                true => MicroOp::Write { key, value: txn },
-                false => MicroOp::Read { key, value },
+            let value =
+                if writers.is_empty() || rng.chance(10) { None } else { Some(rng.pick(&writers)) };
+            steps.push(if is_write {
+                MicroOp::Write { key, value: txn }
+            } else {
+                MicroOp::Read { key, value }
             });
         }
         let client = u32::try_from(rng.below(4)).unwrap();

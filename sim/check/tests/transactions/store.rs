@@ -189,11 +189,16 @@ pub(crate) fn read_all(log: &mut Transactions, state: &State, shape: Shape) {
     let end = log.calls.iter().map(|call| call.ended.unwrap_or(SimTime(call.called.0 + 20)).0);
     let end = end.max().unwrap_or(0);
     let mut steps: Transaction = (0..shape.keys)
-        .map(|key| match shape.is_list {
-            true => MicroOp::ReadList { key, values: None },
-            false => MicroOp::Read { key, value: None },
+        .map(|key| {
+            if shape.is_list {
+                MicroOp::ReadList { key, values: None }
+            } else {
+                MicroOp::Read { key, value: None }
+            }
         })
         .collect();
-    steps.iter_mut().for_each(|step| read(state, step));
+    for step in &mut steps {
+        read(state, step);
+    }
     add(log, 99, (end + 1, Some(end + 2)), invocation(&steps), Outcome::Ok(steps));
 }

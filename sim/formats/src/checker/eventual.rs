@@ -84,9 +84,8 @@ fn check(calls: &[CounterCall], reads: &[&CounterCall], budget: u64) -> Verdict 
         if sums.iter().any(|(low, high)| (*low..=*high).contains(&value.into())) {
             continue;
         }
-        let range = |(low, high): &(i128, i128)| match low == high {
-            true => low.to_string(),
-            false => format!("{low} to {high}"),
+        let range = |(low, high): &(i128, i128)| {
+            if low == high { low.to_string() } else { format!("{low} to {high}") }
         };
         let mut listed: Vec<String> = sums.iter().take(MAX_LISTED).map(range).collect();
         listed.extend((sums.len() > MAX_LISTED).then(|| "a larger sum".to_owned()));

@@ -141,9 +141,10 @@ impl Checker<'_> {
                     let empty = from.is_nil() || *from == Value::Text(String::new());
                     let expected = (!empty).then(|| self.symbols.number(from));
                     let token = self.symbols.number(to);
-                    let outcome = match self.cas_mismatch(&operation.ending) {
-                        true => Outcome::Ok(Reply::Mismatch),
-                        false => outcome(&operation.ending, |_| Reply::Done),
+                    let outcome = if self.cas_mismatch(&operation.ending) {
+                        Outcome::Ok(Reply::Mismatch)
+                    } else {
+                        outcome(&operation.ending, |_| Reply::Done)
                     };
                     (Kv::Cas { key, expected, token }, outcome)
                 }
@@ -213,9 +214,10 @@ impl Checker<'_> {
                 KvRequest::Put(value) => (TextOp::Put { key, text: text(value) }, done),
                 KvRequest::Append(value) => (TextOp::Append { key, text: text(value) }, done),
                 KvRequest::Cas(from, to) => {
-                    let outcome = match self.cas_mismatch(&operation.ending) {
-                        true => Outcome::Ok(TextReply::Mismatch),
-                        false => done,
+                    let outcome = if self.cas_mismatch(&operation.ending) {
+                        Outcome::Ok(TextReply::Mismatch)
+                    } else {
+                        done
                     };
                     (TextOp::Cas { key, from: text(from), to: text(to) }, outcome)
                 }

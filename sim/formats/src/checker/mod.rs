@@ -303,10 +303,11 @@ impl Checker<'_> {
     ) -> Finding {
         self.count_completed(history, |operation| !M::is_always_legal(operation));
         let budget = self.options.budget;
-        let consistency = match self.parsed.has_real_time {
-            true => self.options.consistency,
-            // Linearizability needs a real-time order. Without one, check sequential consistency.
-            false => Consistency::Sequential,
+        // Linearizability needs a real-time order. Without one, check sequential consistency.
+        let consistency = if self.parsed.has_real_time {
+            self.options.consistency
+        } else {
+            Consistency::Sequential
         };
         if consistency != self.options.consistency {
             let note = "the history has no real-time order, so sequential consistency is checked";

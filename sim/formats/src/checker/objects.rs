@@ -111,9 +111,10 @@ impl Checker<'_> {
                     return Err(self.invalid_operation(operation, what));
                 };
                 let (from, to) = (self.optional(from), self.symbols.number(to));
-                let outcome = match self.cas_mismatch(ending) {
-                    true => Outcome::Ok(RegisterReply::Mismatch),
-                    false => outcome(ending, |_| RegisterReply::Done),
+                let outcome = if self.cas_mismatch(ending) {
+                    Outcome::Ok(RegisterReply::Mismatch)
+                } else {
+                    outcome(ending, |_| RegisterReply::Done)
                 };
                 ModelOperation { operation: RegisterOp::Cas { from, to }, outcome }
             }
@@ -204,9 +205,12 @@ impl Checker<'_> {
         };
         self.check_keyed::<WithPeek<M>>(first.as_ref(), |checker, source, argument, ending| {
             let translated = checker.translate_queue::<M>(source, argument, ending)?;
-            Ok(translated.map(|ModelOperation { operation, outcome }| match is_peek(&source.f) {
-                true => ModelOperation { operation: ContainerOp::Peek, outcome },
-                false => ModelOperation { operation: ContainerOp::Update(operation), outcome },
+            Ok(translated.map(|ModelOperation { operation, outcome }| {
+                if is_peek(&source.f) {
+                    ModelOperation { operation: ContainerOp::Peek, outcome }
+                } else {
+                    ModelOperation { operation: ContainerOp::Update(operation), outcome }
+                }
             }))
         })
     }

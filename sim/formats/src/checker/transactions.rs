@@ -16,9 +16,10 @@ impl Checker<'_> {
     pub(super) fn transactions(&mut self) -> Result<Finding, ReadError> {
         let history = self.transactions_history()?;
         let has_real_time = self.parsed.has_real_time;
-        let level = self.options.level.unwrap_or(match has_real_time {
-            true => Level::StrictSerializable,
-            false => Level::StrongSessionSerializable,
+        let level = self.options.level.unwrap_or(if has_real_time {
+            Level::StrictSerializable
+        } else {
+            Level::StrongSessionSerializable
         });
         let demand = IsolationRequirement { level, has_real_time };
         let initial = self.options.initial.as_ref().filter(|value| !value.is_nil());

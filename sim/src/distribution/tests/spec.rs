@@ -371,7 +371,9 @@ fn schema_examples_are_valid() {
     let examples = choices.flat_map(|choice| choice["examples"].as_array().into_iter().flatten());
     let distributions: Vec<Distribution> = examples.map(|example| read(example).unwrap()).collect();
     assert_eq!(distributions.len(), 13, "three general examples and one per kind");
-    distributions.iter().for_each(|dist| assert_eq!(dist.check(), Ok(()), "{dist}"));
+    for dist in distributions.iter() {
+        assert_eq!(dist.check(), Ok(()), "{dist}");
+    }
 }
 
 #[test]

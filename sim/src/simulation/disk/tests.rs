@@ -53,7 +53,9 @@ fn a_crash_loses_pending_writes_and_their_effects() {
 /// Creates a disk with these durable records.
 fn with(records: &[u32]) -> Disk<u32, &'static str> {
     let mut disk = Disk::default();
-    records.iter().for_each(|record| disk.submit_write(SimTime(0), Write::Append(*record)));
+    for record in records.iter() {
+        disk.submit_write(SimTime(0), Write::Append(*record));
+    }
     disk.begin_sync();
     disk.end_sync(SimTime(1)).unwrap();
     disk
@@ -115,7 +117,9 @@ fn capacity_limits_the_number_of_records() {
     let mut disk = with(&[1, 2]);
     disk.faults_mut().limit(3);
     let mut write = |writes: Vec<Write<u32>>| {
-        writes.into_iter().for_each(|write| disk.submit_write(SimTime(2), write));
+        for write in writes.into_iter() {
+            disk.submit_write(SimTime(2), write);
+        }
         disk.begin_sync();
         let end = disk.end_sync(SimTime(2));
         disk.acknowledge_failure(SimTime(2));

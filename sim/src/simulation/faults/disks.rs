@@ -49,7 +49,9 @@ impl<'a> dyn Engine<'a> + '_ {
             match fault {
                 DiskFault::Stall => disk.set_stalled(true),
                 DiskFault::Slow(_) => {
-                    sampler.into_iter().for_each(|sampler| disk.slow_down(occurrence, sampler));
+                    if let Some(sampler) = sampler {
+                        disk.slow_down(occurrence, sampler);
+                    }
                 }
                 DiskFault::Full => disk.set_full(true),
                 DiskFault::WriteError => disk.set_write_error(true),

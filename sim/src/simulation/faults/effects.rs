@@ -76,9 +76,10 @@ impl<'a> dyn Engine<'a> + '_ {
                 .copied()
                 .filter(|id| feature.is_none_or(|it| uses.has_on(it, role(*id))))
             {
-                match self.node(id).is_up() {
-                    true => self.observe_effect(occurrence),
-                    false => self.faults_mut().observed.down.push((occurrence, id)),
+                if self.node(id).is_up() {
+                    self.observe_effect(occurrence);
+                } else {
+                    self.faults_mut().observed.down.push((occurrence, id));
                 }
             }
         } else if !matches!(fault, Fault::CrashLoop { .. }) {
@@ -127,7 +128,9 @@ impl<'a> dyn Engine<'a> + '_ {
         if is_bandwidth || (self.plan().settings().drop_in_flight && is_cut(fault)) {
             let mut in_flight = self.env().held_messages.ids();
             in_flight.extend(self.scheduled_arrivals().iter().map(|(_, msg_id, _)| *msg_id));
-            in_flight.into_iter().for_each(|msg_id| self.env_mut().network.observe_message(msg_id));
+            for msg_id in in_flight {
+                self.env_mut().network.observe_message(msg_id);
+            }
         }
     }
 

@@ -189,7 +189,9 @@ impl<'a> dyn Engine<'a> + '_ {
     /// Converts a list of nodes to one flag per node.
     pub(super) fn node_flags(&self, ids: &[NodeId]) -> Vec<bool> {
         let mut flags = vec![false; self.plan().nodes.len()];
-        ids.iter().for_each(|id| flags[id.index()] = true);
+        for id in ids {
+            flags[id.index()] = true;
+        }
         flags
     }
 

@@ -43,7 +43,9 @@ impl<'a> dyn Engine<'a> + '_ {
         let mut members = self.sides(occurrence, groups);
         let mut group_of: Vec<Option<u32>> = vec![None; self.plan().nodes.len()];
         for (number, nodes) in (0..).zip(&members) {
-            nodes.iter().for_each(|id| group_of[id.index()] = Some(number));
+            for id in nodes {
+                group_of[id.index()] = Some(number);
+            }
         }
         let labels: Vec<String> = members
             .iter()
@@ -106,7 +108,9 @@ impl<'a> dyn Engine<'a> + '_ {
         let mut group_of = vec![None; self.plan().nodes.len()];
         for (number, group) in [(0, &mut *half), (1, &mut *other)] {
             group.compact_sort();
-            group.iter().for_each(|id| group_of[id.index()] = Some(number));
+            for id in group.iter() {
+                group_of[id.index()] = Some(number);
+            }
         }
         let labels = [self.label(half), self.label(&bridge), self.label(other)];
         let groups = vec![half.to_vec(), bridge, other.to_vec()];

@@ -21,9 +21,13 @@ impl<'a> dyn Engine<'a> + '_ {
         if let Fault::PowerOff(_) =
             self.plan().faults[self.faults().occurrences[occurrence].fault].fault
         {
-            hit.iter().for_each(|id| self.lose_sockets(*id));
+            for id in &hit {
+                self.lose_sockets(*id);
+            }
         }
-        hit.iter().for_each(|id| self.crash(*id));
+        for id in &hit {
+            self.crash(*id);
+        }
         self.hold(occurrence, &hit);
         self.injected_on(kind, hit)
     }

@@ -126,9 +126,10 @@ impl<'a> Histories<'a> {
     ) -> Observed {
         let Completion { node, call, outcome } = completion;
         let mut history = self.all[id].clone();
-        let end = match self.is_checked {
-            true => (history.operations.len(), outcome.clone()),
-            false => (0, Outcome::Unknown),
+        let end = if self.is_checked {
+            (history.operations.len(), outcome.clone())
+        } else {
+            (0, Outcome::Unknown)
         };
         let mut matching = (0..)
             .zip(&mut history.operations)

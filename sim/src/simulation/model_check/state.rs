@@ -39,7 +39,9 @@ impl State {
         let Observers { monitors, checks, history } = self.observers;
         let head = [monitors, checks, history, u32::from_le_bytes(self.used)];
         for ids in [&head[..], &self.nodes, &self.messages] {
-            ids.iter().for_each(|id| write_varint(*id, out));
+            for id in ids {
+                write_varint(*id, out);
+            }
         }
     }
 

@@ -47,7 +47,9 @@ impl Classes {
         let mut for_all: Vec<usize> = Vec::new();
         for (rule, members) in named.enumerate() {
             let Some(members) = members else {
-                rules_of.iter_mut().for_each(|rules| rules.push(rule));
+                for rules in &mut rules_of {
+                    rules.push(rule);
+                }
                 for_all.push(rule);
                 continue;
             };

@@ -328,10 +328,7 @@ impl Network {
     ) -> bool {
         let [changes, loses] = self.draw(purpose, msg_id);
         let within = self.bursts.entry((fault, link)).or_insert(false);
-        *within = match *within {
-            true => !burst.ends.hits(changes),
-            false => burst.begins.hits(changes),
-        };
+        *within = if *within { !burst.ends.hits(changes) } else { burst.begins.hits(changes) };
         *within && burst.loss.hits(loses)
     }
 

@@ -138,9 +138,10 @@ impl Network {
             self.queues.push((link, LinkQueue::new(link_config, rate)));
         }
         let (_, queue) = &mut self.queues[number as usize];
-        match queue.enqueue(now, held, bytes) {
-            true => TransmitResult::Queued(number),
-            false => TransmitResult::QueueFull,
+        if queue.enqueue(now, held, bytes) {
+            TransmitResult::Queued(number)
+        } else {
+            TransmitResult::QueueFull
         }
     }
 
@@ -269,9 +270,10 @@ impl Network {
         let (mut place, to) = (self.place(back.from()), self.place(back.to()));
         let (mut arrival, mut hop) = (now, 0);
         loop {
-            let link = match place == to {
-                true => LinkId::between(back),
-                false => LinkId::edge(self.next(place, to)?),
+            let link = if place == to {
+                LinkId::between(back)
+            } else {
+                LinkId::edge(self.next(place, to)?)
             };
             let link_config = self.link_config(back, link);
             let draw = self.draw(KeyedPurpose::Refusal, msg_id.on_hop(hop))[0];

@@ -104,7 +104,7 @@ proptest! {
     #[ignore = "full tier"]
     fn wheel_and_heap_match_a_sorted_map(moves in moves()) {
         let mut queues = Queues::default();
-        moves.iter().for_each(|step| queues.take(step));
+        for step in moves.iter() { queues.take(step); }
         while queues.pop(SimTime(u64::MAX)) {}
         prop_assert_eq!((queues.wheel.len(), queues.heap.len()), (0, 0));
     }

@@ -123,7 +123,9 @@ impl<'a> dyn Engine<'a> + '_ {
             ("crash", names) if !names.is_empty() => {
                 let ids = self.nodes_by_name(names)?;
                 self.reject_if(&ids, |node| !node.is_up(), "is down already")?;
-                ids.into_iter().for_each(|id| self.crash(id));
+                for id in ids {
+                    self.crash(id);
+                }
             }
             ("restart", names) if !names.is_empty() => {
                 let ids = self.nodes_by_name(names)?;
@@ -139,7 +141,9 @@ impl<'a> dyn Engine<'a> + '_ {
             ("wipe", names) if !names.is_empty() => {
                 let ids = self.nodes_by_name(names)?;
                 self.reject_if(&ids, |node| node.is_up(), "is up; crash it first")?;
-                ids.into_iter().for_each(|id| self.wipe(id));
+                for id in ids {
+                    self.wipe(id);
+                }
             }
             ("show", names) if !names.is_empty() => {
                 let ids = self.nodes_by_name(names)?;
@@ -280,7 +284,9 @@ impl<'a> dyn Engine<'a> + '_ {
         if names != ["all"] {
             self.reject_if(&ids, |node| !node.disk().is_syncing(), "has nothing to sync")?;
         }
-        ids.into_iter().for_each(|id| self.sync_all(id));
+        for id in ids {
+            self.sync_all(id);
+        }
         Ok(())
     }
 

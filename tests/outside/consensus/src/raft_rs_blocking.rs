@@ -15,7 +15,9 @@ pub struct RaftRsBlocking(RawNode<MemStorage>, MemStorage);
 
 fn store((entries, state): &Record, storage: &MemStorage) {
     storage.wl().append(entries).expect("the entries follow the log");
-    state.iter().for_each(|state| storage.wl().set_hardstate(state.clone()));
+    if let Some(state) = state {
+        storage.wl().set_hardstate(state.clone());
+    }
 }
 
 impl Library for RaftRsBlocking {
@@ -57,7 +59,9 @@ impl Library for RaftRsBlocking {
             MemStorage::new_with_conf_state((voters, Vec::new())),
             &slog::Logger::root(slog::Discard, slog::o!()),
         );
-        disk.iter().for_each(|record| store(record, &storage));
+        for record in &disk {
+            store(record, &storage);
+        }
         let node = RawNode::new(&config, storage.clone(), last);
         RaftRsBlocking(node.expect("raft-rs accepts the settings"), storage)
     }

@@ -46,7 +46,9 @@ pub(super) fn apply(
 ) -> Result<(), Failure> {
     check_spelling(context)?;
     let (scope, mut passes) = (enter(&Scope::new(), context), Vec::new());
-    context.iter().for_each(|block| find(block, &scope, &pool.name, &mut passes));
+    for block in context {
+        find(block, &scope, &pool.name, &mut passes);
+    }
     if passes.is_empty() {
         let note =
             "no `proxy_pass` names this upstream, so no location's timeouts or retries apply";

@@ -74,7 +74,9 @@ impl Loads {
                 self.eligible.remove(&before);
             }
         }
-        now.into_iter().for_each(|now| *self.eligible.entry(now).or_default() += 1);
+        if let Some(now) = now {
+            *self.eligible.entry(now).or_default() += 1;
+        }
     }
 
     /// The first eligible backend with exactly this load.

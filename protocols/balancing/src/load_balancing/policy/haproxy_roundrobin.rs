@@ -265,9 +265,10 @@ impl Pick for HaproxyRoundRobin {
         // Skipped servers lose their turn, and are requeued in reverse order. If a new round has
         // started, their old positions are void, so they go to its backlog.
         for backend in skipped.into_iter().rev().filter(|backend| chosen != Some(*backend)) {
-            match is_new_round {
-                true => self.add_to_backlog(backend, self.backlog),
-                false => self.reschedule(backend),
+            if is_new_round {
+                self.add_to_backlog(backend, self.backlog);
+            } else {
+                self.reschedule(backend);
             }
         }
         chosen

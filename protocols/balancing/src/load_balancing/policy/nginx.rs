@@ -146,7 +146,9 @@ impl Nginx {
         let group = self.servers[backend].group;
         self.leave(backend);
         self.servers[backend].weight = weight;
-        group.into_iter().for_each(|key| self.enter(backend, key));
+        if let Some(key) = group {
+            self.enter(backend, key);
+        }
     }
 
     /// Restores one unit of weight to each recovering server in the group that was just picked
@@ -193,7 +195,9 @@ impl Pick for Nginx {
         let group = self.group_key(pool, backend);
         if self.servers[backend].group != group {
             self.leave(backend);
-            group.into_iter().for_each(|key| self.enter(backend, key));
+            if let Some(key) = group {
+                self.enter(backend, key);
+            }
         }
     }
 

@@ -26,7 +26,9 @@ enum Table {
 impl NginxHash {
     pub(super) fn new(pool: &Pool, is_consistent: bool, options: &Options) -> NginxHash {
         let mut servers = servers(pool);
-        servers.iter_mut().for_each(|server| server.present = true);
+        for server in &mut servers {
+            server.present = true;
+        }
         let table = if is_consistent {
             let addresses: Vec<_> = (0..servers.len()).map(|n| options.address(n)).collect();
             let named: Vec<_> = addresses.iter().map(String::as_str).zip(servers.clone()).collect();

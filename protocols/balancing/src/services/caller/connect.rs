@@ -53,7 +53,9 @@ impl Caller {
                 upstream.replica_at(peer).and_then(|replica| upstream.links.get_mut(&replica));
             let previous = link.map(|link| std::mem::replace(link, Link::Open));
             if let Some(Link::Opening { attempts, .. }) = previous {
-                attempts.into_iter().for_each(|id| self.depart(id, fx));
+                for id in attempts {
+                    self.depart(id, fx);
+                }
             }
         }
     }

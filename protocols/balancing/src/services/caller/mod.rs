@@ -395,9 +395,10 @@ impl Caller {
             return;
         };
         (attempt.mode, attempt.sent) = (Mode::IfVersion(version), fx.now());
-        match self.branches.contains(attempt.branch) {
-            true => self.transmit(id, fx),
-            false => self.end_attempt(id, Status::Ok(None), Timing::default(), fx),
+        if self.branches.contains(attempt.branch) {
+            self.transmit(id, fx);
+        } else {
+            self.end_attempt(id, Status::Ok(None), Timing::default(), fx);
         }
     }
 

@@ -151,9 +151,9 @@ impl Pod {
     }
 
     fn exit(&mut self, fx: &mut Fx<'_>) {
-        [Timer::PodReady, Timer::Sigterm, Timer::Sigkill]
-            .into_iter()
-            .for_each(|one| fx.disarm(one));
+        for one in [Timer::PodReady, Timer::Sigterm, Timer::Sigkill] {
+            fx.disarm(one);
+        }
         if let Some(replica) = self.replica.take() {
             replica.abort(fx);
         }

@@ -91,13 +91,16 @@ impl Monitor<Event> for ReceivedOnceAndWhole {
                 let what = format!("reported file {file} complete without packet {first}");
                 self.breach(note.node, &what)
             }
-            Event::Done { file } => match self.whole.remove(&(note.node, file)) {
-                true => Ok(()),
-                false => self.breach(
-                    note.node,
-                    &format!("finished sending file {file} before it was received"),
-                ),
-            },
+            Event::Done { file } => {
+                if self.whole.remove(&(note.node, file)) {
+                    Ok(())
+                } else {
+                    self.breach(
+                        note.node,
+                        &format!("finished sending file {file} before it was received"),
+                    )
+                }
+            }
             Event::Began { file, .. } => {
                 self.unfinished.insert((note.node, file), note.at);
                 Ok(())

@@ -215,7 +215,9 @@ fn maximum(balls: u64, bins: u64, d: u64, trials: u64) -> (f64, Vec<f64>) {
         seen[usize::try_from(*loads.iter().max().unwrap()).unwrap()] += 1.0;
     }
     let trials = f64::from(u32::try_from(trials).unwrap());
-    seen.iter_mut().for_each(|count| *count /= trials);
+    for count in &mut seen {
+        *count /= trials;
+    }
     let mean = (0_u32..).zip(&seen).map(|(value, share)| f64::from(value) * share).sum();
     (mean, seen)
 }

@@ -170,7 +170,7 @@ proptest! {
     /// test marks all servers present.
     #[test]
     fn haproxy_limits_leave_a_free_slot(mut servers in servers(), factor in 101_u32..300, salt: u64) {
-        servers.iter_mut().for_each(|server| server.present = true);
+        for server in &mut servers { server.present = true; }
         servers[0] = Server::new(servers[0].id, 2);
         let ring = haproxy::Ring::new(&servers);
         let mut served = vec![0; servers.len()];

@@ -116,7 +116,9 @@ impl Monitor<Event> for Atomicity {
             }
             Event::Recovered { ref committed, .. } => {
                 self.states.iter_mut().for_each(|state| state.applied &= !own);
-                committed.iter().for_each(|id| id.entry(&mut self.states).applied |= own);
+                for id in committed {
+                    id.entry(&mut self.states).applied |= own;
+                }
                 for (id, state) in (0..).map(TxnId).zip(&self.states) {
                     if let (0, Some((orchestrator, Decision::Commit))) =
                         (state.voted_yes, state.first_decision)

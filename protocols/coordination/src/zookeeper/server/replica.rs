@@ -39,7 +39,9 @@ impl Replica {
             leader: Channel::closed(fx.me()),
             followers: fx.all(Role::Server).map(Channel::closed).collect(),
         };
-        records.iter().for_each(|record| replica.replay(*record));
+        for record in records {
+            replica.replay(*record);
+        }
         replica.accepted_epoch =
             mutant!(fx, Bug::EpochFromLastZxid, replica.accepted_epoch, replica.last().epoch);
         replica

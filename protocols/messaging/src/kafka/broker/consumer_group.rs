@@ -85,7 +85,9 @@ impl ConsumerGroup {
                 expired.push(id);
             }
         }
-        expired.iter().for_each(|id| self.state.remove(*id));
+        for id in &expired {
+            self.state.remove(*id);
+        }
         !expired.is_empty()
     }
 

@@ -208,8 +208,12 @@ impl<T> PartitionLog<T> {
         kept.extend(self.missing.extract_if(.., is_back));
         kept.compact_sort_by_key(|batch| batch.extent.start);
         self.open.clear();
-        kept.into_iter().for_each(|batch| self.push(batch, now));
-        lost.into_iter().for_each(|batch| self.discard(batch, now));
+        for batch in kept {
+            self.push(batch, now);
+        }
+        for batch in lost {
+            self.discard(batch, now);
+        }
         for offset in [&mut self.high_watermark, &mut self.position, &mut self.committed] {
             *offset = log.end().min(*offset);
         }

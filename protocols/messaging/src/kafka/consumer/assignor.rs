@@ -118,7 +118,9 @@ fn sticky(members: &[Subscription], partitions: &[TopicPartition]) -> Vec<Vec<To
     }
     // The most loaded member gives up its highest partition number first.
     let rank = |id: &TopicPartition| (id.partition, id.topic);
-    shares.iter_mut().for_each(|share| share.compact_sort_by_key(rank));
+    for share in &mut shares {
+        share.compact_sort_by_key(rank);
+    }
     loop {
         let mut takers = SortedMap::new();
         let mut taker =
@@ -136,6 +138,8 @@ fn sticky(members: &[Subscription], partitions: &[TopicPartition]) -> Vec<Vec<To
         let place = shares[to].partition_point(|other| rank(other) < rank(&partition));
         shares[to].insert(place, partition);
     }
-    shares.iter_mut().for_each(|share| share.sort_unstable());
+    for share in &mut shares {
+        share.sort_unstable();
+    }
     shares
 }

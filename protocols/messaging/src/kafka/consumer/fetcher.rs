@@ -181,7 +181,9 @@ impl Consumer {
             cursor.end_offsets = Some((fetched.high_watermark, fetched.last_stable));
             match &fetched.data {
                 Data::Batches(batches) => {
-                    batches.iter().for_each(|batch| cursor.push(partition, batch));
+                    for batch in batches {
+                        cursor.push(partition, batch);
+                    }
                     self.arrivals.push(partition);
                 }
                 // An unclean election removed records that this consumer had read (KIP-320).

@@ -96,7 +96,9 @@ impl Consumer {
     pub fn assign(&mut self, partitions: &[TopicPartition], fx: &mut Fx<'_>) {
         let kept = sorted(partitions);
         self.cursors.retain(|partition, _| kept.binary_search(partition).is_ok());
-        partitions.iter().for_each(|partition| _ = self.cursors.entry(*partition).or_default());
+        for partition in partitions {
+            _ = self.cursors.entry(*partition).or_default();
+        }
         self.run(fx);
     }
 

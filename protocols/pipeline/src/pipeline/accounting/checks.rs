@@ -97,9 +97,9 @@ fn report_outcomes(outcomes: &Outcomes<'_>, run: &mut Assessment) {
     delays::report(outcomes, run);
     for (outcome, total) in totals.into_iter().rev() {
         let (metrics, description) = outcome.names();
-        metrics
-            .iter()
-            .for_each(|name| run.set_metric(name, run.metric(name).unsigned_abs() + total));
+        for name in metrics {
+            run.set_metric(name, run.metric(name).unsigned_abs() + total);
+        }
         if outcome > Outcome::Delivered {
             run.warn_metric(metrics[metrics.len() - 1], &format!("records {description}"));
         }

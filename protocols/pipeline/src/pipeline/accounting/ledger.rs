@@ -163,6 +163,14 @@ impl Ledger {
         }
     }
 
+    /// Marks the items that a commit covers: those in `written`, or else all uncommitted ones.
+    fn finalize(&mut self, written: Option<&[u64]>) {
+        let all = std::mem::take(&mut self.uncommitted);
+        for id in written.unwrap_or(&all) {
+            self.item(*id).is_final = true;
+        }
+    }
+
     fn advance_watermark(&mut self, watermark: EventTime, sent: SimTime) {
         if self.watermarks.last().is_none_or(|(last, _)| *last < watermark) {
             self.watermarks.push((watermark, sent));
@@ -246,9 +254,7 @@ impl Ghost<Event> for Ledger {
                 self.looping.remove(&note.node);
                 self.commits.push(note.at);
                 offsets.iter().for_each(|(id, offset)| self.logs.partition(*id).commit(*offset));
-                let all = std::mem::take(&mut self.uncommitted);
-                let covered = written.as_deref().unwrap_or(&all);
-                covered.iter().for_each(|id| self.item(*id).is_final = true);
+                self.finalize(written.as_deref());
             }
             Event::ResultsConsumed { partition, offset, results } => {
                 self.on_results((*partition, *offset), results, note);

@@ -186,12 +186,10 @@ impl<'a> Outcomes<'a> {
     fn of_unread(&self, id: u64, record: &RecordEntry) -> (Outcome, SimTime) {
         let Some((partition, offset)) = record.acked else {
             let crash = self.crash(record.producer, record.sent);
-            return match record.has_failed {
-                true => (
-                    Outcome::Unacknowledged,
-                    crash.map_or(record.settled, |at| at.min(record.settled)),
-                ),
-                false => (Outcome::InProducer, crash.unwrap_or(self.end)),
+            return if record.has_failed {
+                (Outcome::Unacknowledged, crash.map_or(record.settled, |at| at.min(record.settled)))
+            } else {
+                (Outcome::InProducer, crash.unwrap_or(self.end))
             };
         };
         let is_overtaken = match offset {

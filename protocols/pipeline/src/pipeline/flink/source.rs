@@ -55,7 +55,9 @@ impl KafkaSource {
     fn emit(&mut self, items: &[Item], fx: &Fx<'_>) {
         let (config, count) = (fx.config(), self.outputs.len());
         let timeout = if config.job.count { config.flink.buffer_timeout } else { Span::ZERO };
-        items.iter().for_each(|item| self.outputs[owner(item, count)].push(*item, timeout, fx));
+        for item in items {
+            self.outputs[owner(item, count)].push(*item, timeout, fx);
+        }
     }
 
     /// The number of input records that the source may emit before it calls this again; 0 under

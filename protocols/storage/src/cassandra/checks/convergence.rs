@@ -58,7 +58,9 @@ impl Convergence {
                 .filter(|(at, ..)| *at == position)
                 .for_each(|(_, row, _)| *row = Row::Empty);
         }
-        rows.iter().for_each(|(key, row)| self.store(position, *key, row, event));
+        for (key, row) in rows {
+            self.store(position, *key, row, event);
+        }
     }
 
     fn start_repair(&mut self, id: u64, note: &ObservedEvent<'_, Event>, positions: [NodeId; 2]) {

@@ -109,7 +109,9 @@ impl Visibility {
 
     fn find_losses(&mut self, replica: NodeId, rows: &Rows) {
         let mut recovered = KeyMap::<Row>::default();
-        rows.iter().for_each(|(key, row)| *recovered.entry(*key) = row.clone());
+        for (key, row) in rows {
+            *recovered.entry(*key) = row.clone();
+        }
         for (key, History { stored, lost, .. }) in self.keys.iter_mut() {
             if let Some((_, before)) = stored.iter().find(|(node, _)| *node == replica) {
                 let after = &*recovered.entry(key);
@@ -186,7 +188,9 @@ impl Monitor<Event> for Visibility {
                 if self.recovering.take() == Some(note.node) {
                     self.find_losses(note.node, rows);
                 }
-                rows.iter().for_each(|(key, row)| self.on_stored(note.node, *key, row));
+                for (key, row) in rows {
+                    self.on_stored(note.node, *key, row);
+                }
             }
             _ => {}
         }

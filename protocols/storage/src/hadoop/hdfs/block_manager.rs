@@ -115,7 +115,9 @@ impl BlockManager {
             Message::BlockReport(version, ref replicas) if version >= node.version => {
                 (node.is_live, node.version, node.last_heartbeat) = (true, version, fx.now());
                 self.forget(from);
-                replicas.iter().for_each(|replica| self.update(from, *replica));
+                for replica in replicas {
+                    self.update(from, *replica);
+                }
             }
             _ => {}
         }
@@ -215,16 +217,13 @@ impl BlockManager {
     ) -> Vec<NodeId> {
         let seed = fx.pick(u64::MAX);
         sort_by(&mut nodes, &|node| mix(seed, node.0.into()));
-        sort_by(
-            &mut nodes,
-            &|node| match fx.config().avoid_stale_reads && self.is_stale(node, fx) {
-                true => u64::MAX,
-                false => {
-                    u64::from(node != reader)
-                        + u64::from(!self.layout.rack(node).contains(&reader.0))
-                }
-            },
-        );
+        sort_by(&mut nodes, &|node| {
+            if fx.config().avoid_stale_reads && self.is_stale(node, fx) {
+                u64::MAX
+            } else {
+                u64::from(node != reader) + u64::from(!self.layout.rack(node).contains(&reader.0))
+            }
+        });
         nodes
     }
 

@@ -93,7 +93,9 @@ impl Disk {
                 streams.push((*to, op));
             }
         }
-        streams.into_iter().for_each(|(to, op)| fx.send(to, Message::Streaming(op)));
+        for (to, op) in streams {
+            fx.send(to, Message::Streaming(op));
+        }
         self.is_streaming = !self.waiting.is_empty();
         if self.is_streaming {
             fx.arm(Timer::Streaming, fx.config().streaming_interval());

@@ -26,7 +26,9 @@ pub(crate) struct JournalNode {
 impl JournalNode {
     pub(crate) fn new(records: &[Record], fx: &mut Fx<'_>) -> JournalNode {
         let mut node = JournalNode { election: Election::new(fx), ..JournalNode::default() };
-        records.iter().for_each(|record| node.apply(record));
+        for record in records {
+            node.apply(record);
+        }
         node
     }
 

@@ -412,7 +412,9 @@ impl NameNode {
             edits.push(Edit::Release(file));
             fx.count("lease_recoveries", 1);
         }
-        edits.into_iter().for_each(|edit| self.edit(edit, fx));
+        for edit in edits {
+            self.edit(edit, fx);
+        }
         self.log.flush(fx);
     }
 

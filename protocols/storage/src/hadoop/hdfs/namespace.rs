@@ -63,7 +63,9 @@ impl Namespace {
     pub(super) fn load(edits: &[Edit], fx: &Fx<'_>) -> Namespace {
         let blocks = (0..fx.config().input_blocks).map(|id| Block::input(id, fx)).collect();
         let mut namespace = Namespace { blocks, ..Namespace::default() };
-        edits.iter().for_each(|edit| namespace.apply(edit.clone(), fx.now()));
+        for edit in edits {
+            namespace.apply(edit.clone(), fx.now());
+        }
         namespace
     }
 

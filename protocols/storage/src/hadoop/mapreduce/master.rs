@@ -73,7 +73,9 @@ impl Master {
             has_splits: false,
             has_ended: false,
         };
-        history.into_iter().for_each(|record| master.apply(record));
+        for record in history {
+            master.apply(record);
+        }
         fx.count("jobs_submitted", u64::from(fx.incarnation() == 0));
         fx.arm(Timer::Schedule, Span::ZERO);
         master
@@ -116,7 +118,9 @@ impl Master {
             Input::Message { body: Message::Splits(splits), .. } if !self.has_splits => {
                 self.has_splits = true;
                 for (map, holders) in (0..).zip(splits) {
-                    holders.iter().for_each(|node| self.nodes[node.index()].local.push(map));
+                    for node in holders {
+                        self.nodes[node.index()].local.push(map);
+                    }
                 }
             }
             Input::Timer(Timer::Schedule) => self.tick(fx),

@@ -137,7 +137,9 @@ impl Ghost<Event> for ChannelHistory {
         if matches!(note.event, Event::Began { .. }) {
             pending.clear(); // The crash undid these events.
         }
-        newly_durable.iter().for_each(|event| self.apply(note.node, event));
+        for event in &newly_durable {
+            self.apply(note.node, event);
+        }
         self.newly_durable = newly_durable;
     }
 }

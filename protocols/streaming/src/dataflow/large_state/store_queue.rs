@@ -31,9 +31,10 @@ impl StoreQueue {
 
     pub(crate) fn on_served(&mut self, fx: &mut Fx<'_>) {
         let (worker, part) = self.parts.remove(0);
-        let (metric, lane) = match part.is_upload {
-            true => ("state_uploaded_bytes", "uploads"),
-            false => ("state_downloaded_bytes", "downloads"),
+        let (metric, lane) = if part.is_upload {
+            ("state_uploaded_bytes", "uploads")
+        } else {
+            ("state_downloaded_bytes", "downloads")
         };
         fx.count(metric, part.bytes.into());
         self.unplotted += u64::from(part.bytes);

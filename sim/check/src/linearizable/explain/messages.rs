@@ -29,10 +29,7 @@ pub(super) fn text(call: &Call) -> String {
 
 /// Formats an operation with its client, invocation time and response time.
 pub(super) fn line(call: &Call) -> String {
-    let end = match is_completed(call) {
-        true => format_time(end(call)),
-        false => "?".to_owned(),
-    };
+    let end = if is_completed(call) { format_time(end(call)) } else { "?".to_owned() };
     format!("client{}  {}  {} .. {end}", call.client, text(call), format_time(call.called.0))
 }
 
@@ -159,9 +156,10 @@ impl<'s> ExplanationContext<'s> {
         };
         let is_other = |call: &&Call| !self.produces(call, state) && self.changes(call);
         let latest = |one: &&Call| end(one);
-        let again = match is_initial {
-            true => "no later operation undoes it".to_owned(),
-            false => format!("no later operation restores {state:?}"),
+        let again = if is_initial {
+            "no later operation undoes it".to_owned()
+        } else {
+            format!("no later operation restores {state:?}")
         };
         let overwrite = self.part.iter().filter(before).filter(is_other).max_by_key(latest);
         let is_different =

@@ -122,9 +122,10 @@ impl States {
     }
 
     fn number(&mut self, state: State) -> usize {
-        match self.complete {
-            true => self.numbers.get(&state).copied().unwrap_or(UNOBSERVED),
-            false => self.add(state),
+        if self.complete {
+            self.numbers.get(&state).copied().unwrap_or(UNOBSERVED)
+        } else {
+            self.add(state)
         }
     }
 

@@ -91,9 +91,10 @@ fn op<'h>(model: Model, call: &'h Call<'h>) -> Option<Op<'h>> {
     let accepts = match reply {
         None => Accepts::Everywhere,
         Some(reply) if model.is_always_legal(operation) => {
-            match model.step(&model.initial(), operation, Some(reply)).is_some() {
-                true => Accepts::Everywhere,
-                false => Accepts::Nowhere,
+            if model.step(&model.initial(), operation, Some(reply)).is_some() {
+                Accepts::Everywhere
+            } else {
+                Accepts::Nowhere
             }
         }
         Some(reply) => model.accepts(operation, reply),
@@ -146,7 +147,9 @@ impl Classes {
         let mut of = vec![None; ops.len()];
         let mut list = Vec::new();
         for (class, members) in classes.into_iter().enumerate() {
-            members.iter().for_each(|index| of[*index] = Some(class));
+            for index in &members {
+                of[*index] = Some(class);
+            }
             let mut calls: Vec<usize> = members.iter().map(|index| ops[*index].called).collect();
             calls.sort();
             list.push(Class { op: members[0], calls });

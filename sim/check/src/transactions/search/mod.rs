@@ -321,7 +321,9 @@ impl<'a> Search<'a> {
 
     fn add(&mut self, edge: (u32, u32), cause: Cause) -> Result<Vec<Move>, Vec<Cause>> {
         let moves = self.schedule.add(edge, cause)?;
-        moves.iter().for_each(|&moved| self.reindex(moved));
+        for &moved in &moves {
+            self.reindex(moved);
+        }
         Ok(moves)
     }
 
@@ -377,9 +379,10 @@ impl<'a> Search<'a> {
         let mut pairs: Vec<_> = conflict.accesses.iter().chain(required).map(with_source).collect();
         pairs.compact_sort_by_key(|pair| Reverse(pair[0].abs_diff(pair[1])));
         let txns: BTreeSet<u32> = pairs.into_iter().take(MAX_SHOWN).flatten().collect();
-        let (anomaly, order) = match level.is_snapshot() {
-            true => (Anomaly::NotSnapshotIsolation, "order of snapshots and commits"),
-            false => (Anomaly::NotSerializable, "serial order"),
+        let (anomaly, order) = if level.is_snapshot() {
+            (Anomaly::NotSnapshotIsolation, "order of snapshots and commits")
+        } else {
+            (Anomaly::NotSerializable, "serial order")
         };
         let constraint = match level.enforced_order() {
             RequiredEdges::Data => "",

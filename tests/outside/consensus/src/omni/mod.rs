@@ -114,7 +114,9 @@ impl Library for Omni {
         let mut messages = Vec::new();
         self.node.take_outgoing_messages(&mut messages);
         for message in messages {
-            our_id(message.get_receiver()).into_iter().for_each(|to| io.send(to, message.clone()));
+            if let Some(to) = our_id(message.get_receiver()) {
+                io.send(to, message.clone());
+            }
         }
         let applied = usize::try_from(io.applied_index()).expect("a log in memory");
         for entry in self.node.read_decided_suffix(applied).unwrap_or_default() {

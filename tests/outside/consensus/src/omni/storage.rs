@@ -73,7 +73,9 @@ impl Storage<Proposal> for Store {
             _ => Err(UNSUPPORTED),
         };
         let record: Vec<_> = operations.into_iter().map(write).collect::<Result<_, _>>()?;
-        record.iter().for_each(|write| self.apply(write.clone()));
+        for write in &record {
+            self.apply(write.clone());
+        }
         self.0.borrow_mut().unwritten.push(record);
         Ok(())
     }

@@ -68,7 +68,9 @@ impl Library for RaftRs {
 
     fn start(disk: Vec<Record>, io: &mut Io<Self>) -> Self {
         let mut store = Store::new(io.servers().into_iter().map(their_id).collect());
-        disk.iter().for_each(|record| store.apply(record));
+        for record in &disk {
+            store.apply(record);
+        }
         io.restore(Snapshot::from_bytes(&store.snapshot.data).unwrap_or_default());
         let config = raft::Config {
             id: their_id(io.me()),
@@ -194,7 +196,9 @@ impl RaftRs {
         } else if record.state.is_some() {
             io.write_unsynced(record);
         }
-        restored.into_iter().for_each(|snapshot| io.restore(snapshot));
+        if let Some(snapshot) = restored {
+            io.restore(snapshot);
+        }
         for message in ready.take_persisted_messages() {
             io.send(our_id(message.to).expect("a server"), Message::Raft(message.into()));
         }
@@ -203,7 +207,9 @@ impl RaftRs {
             io.read_ready(Command::from_bytes(&state.request_ctx).expect("a read"), state.index);
         }
         self.0.advance_append_async(ready);
-        committed.iter().for_each(|entry| self.apply(entry, io));
+        for entry in &committed {
+            self.apply(entry, io);
+        }
         committed.last().into_iter().for_each(|last| self.0.advance_apply_to(last.index));
         for to in snapshots_sent {
             self.0.report_snapshot(to, SnapshotStatus::Finish);

@@ -96,9 +96,10 @@ impl Reader {
     /// Handles a failed read. Reconnects to the same DataNode if a cached socket failed or a
     /// transfer broke off for the first time, and otherwise tries the next replica.
     fn retry(&mut self, sockets: &mut Sockets, fx: &mut Fx<'_>) -> Next {
-        let stays = match self.is_streaming {
-            true => !std::mem::replace(&mut self.has_resumed, true),
-            false => self.is_cached,
+        let stays = if self.is_streaming {
+            !std::mem::replace(&mut self.has_resumed, true)
+        } else {
+            self.is_cached
         };
         if stays { self.connect(sockets, fx) } else { self.next_replica(sockets, fx) }
     }
