@@ -147,6 +147,7 @@ pub fn faults(catalog: &[Entry]) -> String {
         "restart_after",
         "grace",
         "optional",
+        "budget",
     ]);
     table(&mut page, &root, rows(&root, fault, &Value::Null, "", &when));
     page.push_str("\nThese keys restrict a network condition fault to some messages:\n\n");

@@ -290,7 +290,13 @@ fn the_list_of_checks_is_up_to_date() {
 
 #[test]
 fn the_fault_reference_is_up_to_date() {
-    golden("docs/reference/faults.md", &rehearsal::scenarios::faults(CATALOG));
+    let page = rehearsal::scenarios::faults(CATALOG);
+    golden("docs/reference/faults.md", &page);
+    // The scenario reference refers to this page for the keys of `[[fault]]`.
+    let schema = rehearsal::scenarios::schema(CATALOG);
+    for key in schema["properties"]["fault"]["items"]["properties"].as_object().unwrap().keys() {
+        assert!(page.contains(&format!("`{key}`")), "the page omits `{key}`");
+    }
 }
 
 /// Every fault kind needs an example in `scenarios/faults`. `negative_controls.rs` checks that each

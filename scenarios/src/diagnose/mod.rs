@@ -107,11 +107,11 @@ pub(crate) fn unknown_bug(site: Site, name: &str, protocol: &str, known: &[BugIn
     if known.is_empty() {
         return finding.help(format!("{protocol} defines no planted bugs"));
     }
-    if names.len() > suggest::MAX_LISTED {
+    if known.len() > suggest::MAX_LISTED {
         let count = known.len();
         return finding.help(format!("`rehearsal list bugs {protocol}` lists all {count}"));
     }
-    finding.help(format!("available bugs: {}", suggest::list(names)))
+    finding.help(format!("available bugs: {}", suggest::list(known.iter().map(|bug| bug.slug))))
 }
 
 pub(crate) fn config_diagnostic(site: Site, diagnostic: &ConfigDiagnostic) -> Finding {

@@ -84,8 +84,12 @@ pub fn reference_pages(catalog: &[Entry]) -> Vec<(String, String)> {
     let file_of = |entry: &Entry| format!("{}.md", entry.name);
     let links = catalog.iter().map(|entry| format!("[{}]({})", entry.name, file_of(entry)));
     let protocols = format!("\n## Protocols\n\n{}\n\n## Values", Vec::from_iter(links).join(",\n"));
-    let index = common_keys(&root, catalog, &mut |page, name, rows| table(INDEX, page, name, rows));
-    let index = index.replacen("\n## Values", &protocols, 1).replace("](../", "](../../");
+    let index = common_keys(&root, catalog, &mut |page, name, rows| match name {
+        "fault" => *page += "[Faults](../faults.md) lists the keys.\n",
+        _ => table(INDEX, page, name, rows),
+    });
+    let index =
+        index.replacen("\n## Values", &protocols, 1).replace("](../guides/", "](../../guides/");
     let mut pages = vec![(INDEX.to_owned(), index)];
     for (at, entry) in catalog.iter().enumerate() {
         let (file, own) = (file_of(entry), checks(entry));
@@ -216,8 +220,12 @@ fn checks(entry: &Entry) -> String {
             invariant.name, invariant.sentence, invariant.citation
         ));
     }
-    for bug in (entry.bugs)() {
-        page.push_str(&format!("- Bug `{}`: {}\n", bug.slug, bug.sentence));
+    let slugs = Vec::from_iter((entry.bugs)().iter().map(|bug| format!("`{}`", bug.slug)));
+    if !slugs.is_empty() {
+        page.push_str(&format!(
+            "- Bugs, which `rehearsal list bugs` describes: {}\n",
+            slugs.join(", ")
+        ));
     }
     let Vocabulary { roles, properties, messages, timers, bugs, .. } = entry.vocabulary();
     let kinds = ["Role", "Property", "Message", "Timer", "Bug"];
