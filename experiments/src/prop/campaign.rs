@@ -19,7 +19,7 @@ use super::{FirstRoleScenario, FirstRoleScenarios, model_check, settings};
 use crate::case::{CaseOutcome, InconclusiveRuns, load_case};
 use crate::determinism::is_repeatable;
 use crate::explore::engine::{Candidate, Observed, Search, Setup, Trial, random_schedule};
-use crate::overtime::may_recover;
+use crate::overtime::{SUSPECTED_STORMS, may_recover};
 use crate::property::Source;
 
 /// A case gets further runs until it has simulated this many events for each abstract state reached
@@ -29,9 +29,6 @@ const EVENTS_PER_STATE: u64 = 2;
 /// A case gets no further runs after this many events, or after `MAX_RUNS` runs.
 const MAX_EVENTS: u64 = 50_000;
 const MAX_RUNS: u64 = 24;
-/// At each of these numbers of messages in flight, a run is checked for a cycle of messages. A storm
-/// would take a minute to reach the default limit.
-const SUSPECTED_STORMS: [u64; 3] = [2_000, 8_000, 32_000];
 
 /// The faults that a test permits.
 #[derive(Clone)]

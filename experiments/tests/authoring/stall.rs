@@ -1,4 +1,4 @@
-//! Tests the causal chain of a call that never completes.
+//! Tests calls that never complete.
 
 use rehearsal_scenarios::{Request, load_text};
 use rehearsal_sim::authoring::*;
@@ -48,4 +48,48 @@ fn a_stall_shows_the_pending_call_and_its_failed_write() {
     let expected = ["disk write failure:", "starts call", "fails to sync", "ends call"];
     assert_eq!(steps.len(), expected.len(), "{steps:#?}");
     assert!(steps.iter().zip(expected).all(|(step, start)| step.starts_with(start)), "{steps:#?}");
+}
+
+thread_local!(static STEPS: std::cell::Cell<u64> = const { std::cell::Cell::new(0) });
+
+/// Never replies. After 13 s, it answers each of its own messages with two more.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct LateStorm;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+enum Timer {
+    Start,
+}
+rehearsal_sim::kinds!(Timer { Start });
+
+impl Protocol for LateStorm {
+    declare!("late-storm", Service = RegisterService, Message = Unused, Timer = Timer);
+
+    fn boot(_: Boot<'_, Self>, fx: &mut Effects<'_, Self>) -> Self {
+        fx.arm(Timer::Start, rehearsal_sim::time::Span::secs(13));
+        LateStorm
+    }
+
+    fn step(&mut self, input: Input<Self>, fx: &mut Effects<'_, Self>) {
+        STEPS.set(STEPS.get() + 1);
+        if !matches!(input, Input::Call { .. }) {
+            let other = rehearsal_sim::protocol::NodeId(1 - fx.me().0);
+            fx.send(other, Unused);
+            fx.send(other, Unused);
+        }
+    }
+}
+
+#[test]
+fn a_storm_ends_the_continuation_of_a_stalled_run_early() {
+    let scenario = r#"
+        protocol = "late-storm"
+        duration = "12s"
+        cluster.peers = 2
+        workload = { rate = "10/s", stop = "4s" }
+    "#;
+    let catalog = [Entry::shared::<LateStorm>()];
+    let failure = rehearsal_experiments::try_check(scenario, [1], &catalog).unwrap_err();
+    assert!(failure.contains("violated: progress"), "{failure}");
+    assert!((2_000..200_000).contains(&STEPS.get()), "{} steps", STEPS.get());
 }

@@ -102,16 +102,18 @@ def save(name: str, failure: Failure) -> None:
     (WORK / "results" / f"{name}.txt").write_text(failure.report)
 
 
-def find(name: str, bug: Bug, seed: int, seconds: int) -> str:
-    """Searches until a failure has the bug's symptom. It starts again after any other, and accepts that."""
-    start = cpu_seconds()
-    accepted: list[str] = []
-    while not seconds or (left := round(seconds - (cpu_seconds() - start))) > 0:
-        found = bug.buggy.search(seed, left if seconds else 0, accepted)
+def find(name: str, bug: Bug, seed: int, seconds: int, accepted: list[str]) -> str:
+    """Searches until a failure has the bug's symptom. It adds any other to `accepted`, and starts again.
+
+    Only the last search is timed. It repeats the runs of the earlier ones, as one campaign that continues would.
+    """
+    while True:
+        start = cpu_seconds()
+        found = bug.buggy.search(seed, seconds, accepted)
         if isinstance(found, str):
             break
         if not re.match(bug.symptom, found.name):
-            save(f"{name}-{seed}-other-{len(accepted) + 1}", found)
+            save(f"{name}-other-{len(accepted) + 1}", found)
             accepted.append(accepted_name(found))
             continue
         time = cpu_seconds() - start
@@ -155,11 +157,13 @@ def main() -> None:
     for name in arguments.names or BUGS:
         for release in [NEWEST[name]] if name in NEWEST else [BUGS[name].buggy, BUGS[name].fixed]:
             release.install()
+        accepted: list[str] = []
         for seed in arguments.seeds:
             if name in NEWEST:
                 survey(name, NEWEST[name], seed, arguments.seconds)
             else:
-                print(f"{name} | {BUGS[name].buggy} | seed {seed} | {find(name, BUGS[name], seed, arguments.seconds)}", flush=True)
+                result = find(name, BUGS[name], seed, arguments.seconds, accepted)
+                print(f"{name} | {BUGS[name].buggy} | seed {seed} | {result}", flush=True)
 
 
 if __name__ == "__main__":
