@@ -37,6 +37,7 @@ pub(super) const HINTS: &[(&str, &str)] = &[
     ("rps qps requests_per_second ops_per_second workload.throughput", "workload.rate"),
     ("workload.concurrency", "workload.users"),
     ("workload.duration", "workload.stop"),
+    ("fault.clock_skew fault.skew", "fault.clock_offset"),
     ("fault.time fault.when fault.start", "fault.at"),
     ("fault.interval fault.period", "fault.every"),
     ("fault.delay", "fault.latency"),

@@ -395,7 +395,7 @@ pub(crate) struct OnTable {
     pub(crate) message: Option<String>,
     /// Triggers when a message of this type is delivered to another node.
     pub(crate) delivered: Option<String>,
-    /// Triggers when a node's current role changes to this one: `rank = "leader"`.
+    /// Triggers when a node's current role changes to this one: `role = "leader"`.
     #[schemars(extend("x-alias" = "role"))]
     pub(crate) rank: Option<String>,
     /// Triggers when a disk sync starts.

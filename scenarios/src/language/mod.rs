@@ -159,7 +159,7 @@ pub(crate) struct RootTable {
     /// restart is scheduled.
     #[schemars(extend("x-range" = "above 0, below `duration`"))]
     pub(crate) heal: Option<Span>,
-    /// Trigger that ends the run before `duration`: `{ rank = "leader" }`. To measure the time
+    /// Trigger that ends the run before `duration`: `{ role = "leader" }`. To measure the time
     /// until an event, run many seeds and read each run's length from `virtual_ns`.
     pub(crate) ends_on: Option<OnTable>,
     /// Path of a base scenario, relative to this file. Tables are merged key by key, lists are
