@@ -18,6 +18,11 @@ impl Findings {
         Findings { accepted, reported: Vec::new() }
     }
 
+    /// Whether every violation of a property is accepted.
+    pub(crate) fn accepts(&self, property: &str) -> bool {
+        self.accepted.iter().any(|(name, _)| name == property)
+    }
+
     /// Whether a run's failure is accepted or reported.
     pub(crate) fn knows(&self, violations: &[Violation]) -> bool {
         violations.first().is_some_and(|violation| {

@@ -9,9 +9,10 @@ use rehearsal_sim::time::{SimTime, Span};
 
 /// How much longer a stalled run gets in each attempt. The last outlasts a wait of one minute.
 const EXTENSIONS: [Span; 2] = [Span::secs(10), Span::secs(70)];
-/// At each of these numbers of messages in flight, a run is checked for a cycle of messages. A storm
-/// would take a minute to reach the default limit.
-pub(crate) const SUSPECTED_STORMS: [u64; 3] = [2_000, 8_000, 32_000];
+/// A storm can make a continuation take hours. So after this many events beyond three times those of
+/// its run, it ends if more than `MAX_LATE_IN_FLIGHT` messages are in flight.
+const FREE_EVENTS: u64 = 500_000;
+const MAX_LATE_IN_FLIGHT: u64 = 200;
 
 /// What happens to a stall after the end of its run.
 pub(crate) enum Overtime {
@@ -54,7 +55,9 @@ pub(crate) fn continue_stalled(entry: &Entry, plan: &Plan, head: &RunSummary) ->
     if let (Some(workload), None) = (&mut longer.workload, head.longest_pending()) {
         workload.stop = None;
     }
-    let run = |plan: &Plan| run_until_storm(entry, plan, head.seed);
+    longer.settings_mut().later_in_flight_limit =
+        Some((3 * head.events + FREE_EVENTS, MAX_LATE_IN_FLIGHT));
+    let run = |plan: &Plan| (entry.run)(plan, head.seed, &RunOptions::QUIET).head;
     let mut kept: Option<RunSummary> = None;
     for extension in EXTENSIONS {
         longer.duration = Span(end.after(extension).0);
@@ -84,21 +87,6 @@ pub(crate) fn continue_stalled(entry: &Entry, plan: &Plan, head: &RunSummary) ->
         kept = kept.filter(violates_progress).or(Some(later));
     }
     kept.map(|later| Overtime::Persists(later.into()))
-}
-
-/// Runs a plan, and ends a message storm long before the plan's limit.
-fn run_until_storm(entry: &Entry, plan: &Plan, seed: u64) -> RunSummary {
-    let mut limited = plan.clone();
-    for limit in SUSPECTED_STORMS.into_iter().filter(|limit| *limit < plan.limits.in_flight) {
-        limited.limits.in_flight = limit;
-        let head = (entry.run)(&limited, seed, &RunOptions::QUIET).head;
-        if head.violations.iter().all(|violation| violation.property != "message_storm")
-            || (entry.run)(&limited, seed, &RunOptions::TRACED).has_sustained_storm()
-        {
-            return head;
-        }
-    }
-    (entry.run)(plan, seed, &RunOptions::QUIET).head
 }
 
 /// Whether clients never give up in the continuation `later`, and double the rate of events.

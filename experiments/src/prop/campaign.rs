@@ -19,7 +19,7 @@ use super::{FirstRoleScenario, FirstRoleScenarios, model_check, settings};
 use crate::case::{CaseOutcome, InconclusiveRuns, load_case};
 use crate::determinism::is_repeatable;
 use crate::explore::engine::{Candidate, Observed, Search, Setup, Trial, random_schedule};
-use crate::overtime::{SUSPECTED_STORMS, may_recover};
+use crate::overtime::may_recover;
 use crate::property::Source;
 
 /// A case gets further runs until it has simulated this many events for each abstract state reached
@@ -29,6 +29,9 @@ const EVENTS_PER_STATE: u64 = 2;
 /// A case gets no further runs after this many events, or after `MAX_RUNS` runs.
 const MAX_EVENTS: u64 = 50_000;
 const MAX_RUNS: u64 = 24;
+/// At each of these numbers of messages in flight, a run is checked for a cycle of messages. A storm
+/// would take a minute to reach the default limit.
+const SUSPECTED_STORMS: [u64; 3] = [2_000, 8_000, 32_000];
 
 /// The faults that a test permits.
 #[derive(Clone)]
@@ -275,10 +278,16 @@ impl Campaign<'_> {
         }
         let mut case = CaseOutcome::of(entry, &trial.plan, head, true);
         let mut is_unserved = false;
+        let is_stalled = may_recover(&trial.plan, head);
+        if is_stalled
+            && matches!(case, CaseOutcome::Undecided)
+            && state.findings.accepts("progress")
+        {
+            return events;
+        }
         // Rerun the scenario from its text, so that a counterexample is exactly the run that the
         // saved file reproduces.
-        let record = if matches!(case, CaseOutcome::Violated(..)) || may_recover(&trial.plan, head)
-        {
+        let record = if matches!(case, CaseOutcome::Violated(..)) || is_stalled {
             let Some(run) = state.run_text(&mut (trial.candidate.text() + &limits)) else {
                 return events;
             };

@@ -5,7 +5,8 @@ use rehearsal_sim::authoring::*;
 use rehearsal_sim::catalog::Entry;
 use rehearsal_sim::effects::Effects;
 use rehearsal_sim::plan::RunOptions;
-use rehearsal_sim::protocol::{Boot, Input, Protocol};
+use rehearsal_sim::protocol::{Boot, Input, NodeId, Protocol};
+use rehearsal_sim::time::Span;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Unused;
@@ -52,9 +53,9 @@ fn a_stall_shows_the_pending_call_and_its_failed_write() {
 
 thread_local!(static STEPS: std::cell::Cell<u64> = const { std::cell::Cell::new(0) });
 
-/// Never replies. After 13 s, it answers each of its own messages with two more.
+/// Never replies. From 13 s on, it starts a message every 50 ms, and answers each with `COPIES` more.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-struct LateStorm;
+struct LateStorm<const COPIES: u8>;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 enum Timer {
@@ -62,34 +63,44 @@ enum Timer {
 }
 rehearsal_sim::kinds!(Timer { Start });
 
-impl Protocol for LateStorm {
+impl<const COPIES: u8> Protocol for LateStorm<COPIES> {
     declare!("late-storm", Service = RegisterService, Message = Unused, Timer = Timer);
 
     fn boot(_: Boot<'_, Self>, fx: &mut Effects<'_, Self>) -> Self {
-        fx.arm(Timer::Start, rehearsal_sim::time::Span::secs(13));
+        fx.arm(Timer::Start, Span::secs(13));
         LateStorm
     }
 
     fn step(&mut self, input: Input<Self>, fx: &mut Effects<'_, Self>) {
         STEPS.set(STEPS.get() + 1);
-        if !matches!(input, Input::Call { .. }) {
-            let other = rehearsal_sim::protocol::NodeId(1 - fx.me().0);
-            fx.send(other, Unused);
-            fx.send(other, Unused);
+        match input {
+            Input::Call { .. } => return,
+            Input::Timer(timer) => fx.arm(timer, Span::millis(50)),
+            _ => {}
+        }
+        for _ in 0..COPIES {
+            fx.send(NodeId(1 - fx.me().0), Unused);
         }
     }
 }
 
 #[test]
+#[ignore = "full tier"]
 fn a_storm_ends_the_continuation_of_a_stalled_run_early() {
     let scenario = r#"
         protocol = "late-storm"
         duration = "12s"
         cluster.peers = 2
+        network.latency = "50ms"
         workload = { rate = "10/s", stop = "4s" }
     "#;
-    let catalog = [Entry::shared::<LateStorm>()];
-    let failure = rehearsal_experiments::try_check(scenario, [1], &catalog).unwrap_err();
-    assert!(failure.contains("violated: progress"), "{failure}");
-    assert!((2_000..200_000).contains(&STEPS.get()), "{} steps", STEPS.get());
+    // Without a limit, the linear storm takes 1.9 million steps in each of two continuations, and the
+    // exponential one takes a million.
+    let (linear, exponential) = (Entry::shared::<LateStorm<1>>(), Entry::shared::<LateStorm<2>>());
+    for (entry, max_steps) in [(linear, 1_200_000), (exponential, 600_000)] {
+        STEPS.set(0);
+        let failure = rehearsal_experiments::try_check(scenario, [1], &[entry]).unwrap_err();
+        assert!(failure.contains("violated: progress"), "{failure}");
+        assert!((500_000..max_steps).contains(&STEPS.get()), "{} steps", STEPS.get());
+    }
 }

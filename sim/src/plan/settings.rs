@@ -39,6 +39,10 @@ pub struct Settings {
     /// API.
     #[doc(hidden)]
     pub recovers_later: bool,
+    /// A number of events, and the limit on messages in flight that applies soon after it. Not a
+    /// stable API.
+    #[doc(hidden)]
+    pub later_in_flight_limit: Option<(u64, u64)>,
     /// Whether the run reports its [`SteadyState`](crate::record::SteadyState). Not a stable API.
     #[doc(hidden)]
     pub measures_steady_state: bool,

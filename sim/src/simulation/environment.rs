@@ -99,6 +99,8 @@ pub(crate) struct Environment {
     pub(crate) messages: MessageCounts,
     /// The number of messages in flight beyond which the run stops with `message_storm`.
     pub(crate) in_flight_limit: u64,
+    /// See [`Settings::later_in_flight_limit`](crate::plan::Settings::later_in_flight_limit).
+    pub(crate) later_in_flight_limit: Option<(u64, u64)>,
     pub(crate) littles_law: LittlesLawCheck,
     pub(crate) workload: Option<Workload>,
     pub(crate) operation_log: OperationLog,
@@ -161,6 +163,7 @@ impl Environment {
             transport: None,
             messages: MessageCounts::default(),
             in_flight_limit: plan.limits.in_flight,
+            later_in_flight_limit: plan.settings().later_in_flight_limit,
             littles_law: LittlesLawCheck::default(),
             workload: None,
             operation_log: OperationLog::default(),
@@ -231,6 +234,11 @@ impl Environment {
     pub(crate) fn report_progress(&mut self) {
         self.progress.iter().for_each(|report| report(self.now));
         self.next_progress_at += PROGRESS_INTERVAL;
+        if let Some((_, limit)) =
+            self.later_in_flight_limit.filter(|(events, _)| self.events >= *events)
+        {
+            self.in_flight_limit = self.in_flight_limit.min(limit);
+        }
     }
 
     pub(crate) fn count(&mut self, metric: &'static str, by: u64) {

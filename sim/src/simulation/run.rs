@@ -177,7 +177,8 @@ impl<'a> dyn Engine<'a> + '_ {
         self.all().into_iter().for_each(|id| self.boot(id));
         self.start_workload();
         let env = self.env_mut();
-        env.next_progress_at = env.progress.map_or(u64::MAX, |_| PROGRESS_INTERVAL);
+        let is_polled = env.progress.is_some() || env.later_in_flight_limit.is_some();
+        env.next_progress_at = if is_polled { PROGRESS_INTERVAL } else { u64::MAX };
         // The end time is exclusive.
         SimTime(env.end.0.saturating_sub(1))
     }
