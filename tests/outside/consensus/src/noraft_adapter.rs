@@ -62,7 +62,7 @@ impl Library for Noraft {
     ];
     const FEATURES: &'static [Feature] = &[Feature::Snapshots, Feature::Membership];
     // The documentation permits the sender to truncate the entries of a message.
-    const SETTINGS: &'static [Setting] = &[Setting::number("max_entries", &[1 << 20, 4, 1])];
+    const SETTINGS: &'static [Setting] = &[Setting::number("max_entries", &[1 << 20, 1 << 20, 4])];
     type Message = Message;
     type Record = Record;
 
