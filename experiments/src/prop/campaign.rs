@@ -279,15 +279,15 @@ impl Campaign<'_> {
         let mut case = CaseOutcome::of(entry, &trial.plan, head, true);
         let mut is_unserved = false;
         let is_stalled = may_recover(&trial.plan, head);
-        if is_stalled
-            && matches!(case, CaseOutcome::Undecided)
-            && state.findings.accepts("progress")
-        {
+        let is_violated = matches!(case, CaseOutcome::Violated(..));
+        // The stall would either end or be accepted, and finding out is expensive.
+        if is_stalled && !is_violated && state.findings.accepts("progress") {
+            state.coverage.runs += 1;
             return events;
         }
         // Rerun the scenario from its text, so that a counterexample is exactly the run that the
         // saved file reproduces.
-        let record = if matches!(case, CaseOutcome::Violated(..)) || is_stalled {
+        let record = if is_violated || is_stalled {
             let Some(run) = state.run_text(&mut (trial.candidate.text() + &limits)) else {
                 return events;
             };

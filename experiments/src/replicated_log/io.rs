@@ -150,6 +150,11 @@ impl<L: Library> Io<'_, '_, L> {
         self.memory.state.index
     }
 
+    /// The state machine at [`Io::applied_index`], for a library that needs a snapshot at once.
+    pub fn snapshot(&self) -> Snapshot {
+        self.memory.state.clone()
+    }
+
     /// Replaces the state machine with a snapshot from the disk or from another server.
     pub fn restore(&mut self, snapshot: Snapshot) {
         self.fx.emit_synced(Fact::Restored(snapshot.index));

@@ -89,12 +89,22 @@ impl Library for RaftRs {
     }
 
     fn tick(&mut self, _: &mut Io<Self>) {
-        self.0.tick();
+        // A server must not campaign until the library knows that its snapshot is applied.
+        let log = &self.0.raft.raft_log;
+        if log.applied + 1 >= log.first_index() {
+            self.0.tick();
+        }
     }
 
-    fn receive(&mut self, _: NodeId, message: Message, _: &mut Io<Self>) {
+    fn receive(&mut self, _: NodeId, message: Message, io: &mut Io<Self>) {
         match message {
-            Message::Persisted(ready) => self.0.on_persist_ready(ready),
+            Message::Persisted(ready) => {
+                self.0.on_persist_ready(ready);
+                // A snapshot counts as applied only once it is durable.
+                let log = &self.0.raft.raft_log;
+                let applied = io.applied_index().min(log.persisted).max(log.applied);
+                self.0.advance_apply_to(applied);
+            }
             // `step` rejects only messages that the library does not need.
             Message::Raft(message) => drop(self.0.step(*message)),
         }
@@ -140,6 +150,9 @@ impl Library for RaftRs {
     }
 
     fn compact(&mut self, snapshot: Snapshot, io: &mut Io<Self>) {
+        if snapshot.index() < self.0.raft.raft_log.first_index() {
+            return;
+        }
         let voters = self.0.raft.prs().conf().to_conf_state();
         io.rewrite(self.0.mut_store().compact(&snapshot, voters));
     }
@@ -191,7 +204,9 @@ impl RaftRs {
         let record = Record { snapshot, entries: ready.take_entries(), state: ready.hs().cloned() };
         self.0.mut_store().apply(&record);
         // The commit index must be durable before a membership change takes effect.
-        if must_sync || committed.iter().any(|entry| entry.entry_type != EntryType::EntryNormal) {
+        let changes_voters =
+            committed.iter().any(|entry| entry.entry_type != EntryType::EntryNormal);
+        if must_sync || changes_voters {
             io.write(record);
         } else if record.state.is_some() {
             io.write_unsynced(record);
@@ -211,6 +226,10 @@ impl RaftRs {
             self.apply(entry, io);
         }
         committed.last().into_iter().for_each(|last| self.0.advance_apply_to(last.index));
+        // A new voter rejects a snapshot that does not list it.
+        if changes_voters && !self.0.store().snapshot.is_empty() {
+            self.compact(io.snapshot(), io);
+        }
         for to in snapshots_sent {
             self.0.report_snapshot(to, SnapshotStatus::Finish);
         }
