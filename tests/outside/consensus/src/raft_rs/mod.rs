@@ -89,9 +89,7 @@ impl Library for RaftRs {
     }
 
     fn tick(&mut self, _: &mut Io<Self>) {
-        // A server must not campaign until the library knows that its snapshot is applied.
-        let log = &self.0.raft.raft_log;
-        if log.applied + 1 >= log.first_index() {
+        if self.may_campaign() {
             self.0.tick();
         }
     }
@@ -105,6 +103,8 @@ impl Library for RaftRs {
                 let applied = io.applied_index().min(log.persisted).max(log.applied);
                 self.0.advance_apply_to(applied);
             }
+            Message::Raft(message)
+                if message.msg_type == MessageType::MsgTimeoutNow && !self.may_campaign() => {}
             // `step` rejects only messages that the library does not need.
             Message::Raft(message) => drop(self.0.step(*message)),
         }
@@ -190,6 +190,12 @@ fn read_of(message: &eraftpb::Message) -> Option<Command> {
 }
 
 impl RaftRs {
+    /// A campaign reads the unapplied entries, so it must wait until a snapshot counts as applied.
+    fn may_campaign(&self) -> bool {
+        let log = &self.0.raft.raft_log;
+        log.applied + 1 >= log.first_index()
+    }
+
     /// Processes one `Ready`, in the order that the library requires.
     fn handle(&mut self, mut ready: Ready, io: &mut Io<Self>) {
         let mut snapshots_sent = Vec::new();
