@@ -193,9 +193,10 @@ impl<A: App> Protocol for Process<A> {
         let uses = features.into_iter().fold(Uses::default(), Uses::with).linux_tcp().streams();
         let uses = uses.on(Feature::Disk, &[ClientServer::Server]);
         let hint = "list \"leader\" in `App::ROLES`, and report it with `Node::set_status`";
-        Some(match A::ROLES.contains(&"leader") {
-            true => uses.leader(&["leader"]),
-            false => uses.hint(Feature::Leader, hint),
+        Some(if A::ROLES.contains(&"leader") {
+            uses.leader(&["leader"])
+        } else {
+            uses.hint(Feature::Leader, hint)
         })
     }
 

@@ -66,7 +66,9 @@ impl Fs {
         };
         let log: Vec<Record> = disk.iter().map(salvaged).collect();
         let mut tree = Tree::new();
-        log.iter().for_each(|record| record.replay(&mut tree));
+        for record in log.iter() {
+            record.replay(&mut tree);
+        }
         let mut fs = Fs {
             tree,
             appended: log.len(),
@@ -137,7 +139,9 @@ impl Fs {
         // The journal reaches the disk first, so earlier writes must not undo a truncation.
         if let (Change::Resize(len), Some(dirty)) = (&change, self.dirty.get_mut(&ino)) {
             dirty.retain(|extent| extent.offset < *len);
-            dirty.iter_mut().for_each(|extent| extent.data.truncate(len - extent.offset));
+            for extent in dirty.iter_mut() {
+                extent.data.truncate(len - extent.offset);
+            }
         }
         let record = self.record(ino, change);
         self.tree.apply(ino, &record.change);

@@ -194,9 +194,10 @@ impl Net {
                 let Some(client) = self.connections.get(&sender) else { return };
                 let [from, to] = [client.local, client.remote]
                     .map(|address| SocketAddr::new(address.ip().to_canonical(), address.port()));
-                match self.accept(sender.other(), from, to) {
-                    true => (sender, ConnectionEvent::Established),
-                    false => (sender, ConnectionEvent::Refused),
+                if self.accept(sender.other(), from, to) {
+                    (sender, ConnectionEvent::Established)
+                } else {
+                    (sender, ConnectionEvent::Refused)
                 }
             }
         };

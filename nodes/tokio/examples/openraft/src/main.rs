@@ -73,6 +73,8 @@ fn sweep(scenario: &str, seeds: Range<u64>) -> bool {
             add(name, head.metrics.get(name).map_or(0, |count| count.unsigned_abs()));
         }
     }
-    totals.iter().for_each(|(name, count)| println!("{count:>8} {name}"));
+    for (name, count) in totals.iter() {
+        println!("{count:>8} {name}");
+    }
     totals.contains_key("runs: Pass") && !totals.contains_key("runs: Fail")
 }
